@@ -24,6 +24,10 @@
 
 namespace server {
 
+// A call with this metadata passes the limits, if it may use the margin, which no client's call
+// may.
+inline constexpr char kUncountedMetadata[] = "datum-uncounted";
+
 class RequestLimits {
  public:
   // All must outlive the registry's transport.

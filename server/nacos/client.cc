@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/permit_only.h"
+#include "server/limits/request_limits.h"
 #include "server/replica/errors.h"
 
 namespace server::nacos {
@@ -44,6 +45,7 @@ class Client::InnerCall final : public rpc::Call {
   std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     if (method_.only_permits && name == kPermitOnlyMetadata) return "1";
+    if (method_.room == Room::kOfTakeover && name == kUncountedMetadata) return "1";
     if (name != "token" || token_.empty()) return std::nullopt;
     return token_;
   }
@@ -55,7 +57,7 @@ class Client::InnerCall final : public rpc::Call {
     return client_->certificate_;
   }
   std::shared_ptr<rpc::MemoryAccount> account() const override { return client_->account_; }
-  bool may_use_margin() const override { return method_.room == Room::kWithMargin; }
+  bool may_use_margin() const override { return method_.room != Room::kQuota; }
 
  private:
   const std::shared_ptr<const Client> client_;
@@ -147,7 +149,11 @@ std::string AddressOfPeer(const std::string& peer) {
 }
 
 bool IsRefusal(const absl::Status& status) {
-  return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
+  return absl::IsPermissionDenied(status) || IsRefusalOfToken(status);
+}
+
+bool IsRefusalOfToken(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) ||
          absl::EndsWith(status.message(), "user name is empty") ||
          absl::EndsWith(status.message(), "revision of auth store is old");
 }

@@ -78,7 +78,12 @@ struct Backend {
 };
 
 // What a write may take. See Quota::MarginAdmits.
-enum class Room { kQuota, kWithMargin };
+enum class Room {
+  kQuota,
+  kWithMargin,
+  // It also passes the limits of requests, because the earlier lease does not wait for its turn.
+  kOfTakeover,
+};
 
 class Client : public std::enable_shared_from_this<Client> {
  public:
@@ -152,6 +157,8 @@ std::string AddressOfPeer(const std::string& peer);
 
 // True if the error is about the client's identity or rights. Nacos's status is then 403.
 bool IsRefusal(const absl::Status& status);
+// True if a new log-in may mend it.
+bool IsRefusalOfToken(const absl::Status& status);
 // The message of an error. A refusal gets Nacos's words, because some clients act on them.
 std::string MessageFor(const absl::Status& error);
 

@@ -117,8 +117,7 @@ void Session::Hear(int64_t push) {
 
 void Session::NoteFailure(const absl::Status& failure) {
   // An older session has instances that the client could not register again with this token.
-  if (IsRefusal(failure) && !absl::IsPermissionDenied(failure) &&
-      clock_->Now() < opened_at_ + kSessionStart)
+  if (IsRefusalOfToken(failure) && clock_->Now() < opened_at_ + kSessionStart)
     must_start_again_ = true;
 }
 

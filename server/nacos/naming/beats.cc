@@ -33,10 +33,11 @@ std::chrono::seconds TtlOf(int64_t ms) {
 // Reads both keys, gives each a living lease, and writes what has changed.
 class BeatCall : public std::enable_shared_from_this<BeatCall> {
  public:
-  BeatCall(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
-           Client::Done<BeatTimes> done)
+  BeatCall(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+           BeatRequest request, Client::Done<BeatTimes> done)
       : parts_(parts),
         cache_(*cache),
+        grace_(*grace),
         client_(client.shared_from_this()),
         service_(std::move(request.service)),
         instance_(std::move(request.instance)),
@@ -65,6 +66,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   };
 
   void GoOn(const absl::StatusOr<store::Caller>& caller) {
+    grace_.NoteFailure(*client_, caller.status(), service_, instance_);
     const absl::Status planned = caller.ok() ? Plan(*caller) : caller.status();
     if (!planned.ok()) return done_(planned);
     Lease(0);
@@ -259,6 +261,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
 
   const NamingParts& parts_;
   ServiceCache& cache_;
+  Grace& grace_;
   const std::shared_ptr<const Client> client_;
   const ServiceId service_;
   Instance instance_;
@@ -295,11 +298,12 @@ absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
       "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");
 }
 
-void Beat(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
-          Client::Done<BeatTimes> done) {
+void Beat(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+          BeatRequest request, Client::Done<BeatTimes> done) {
   if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
     return done(format);
-  std::make_shared<BeatCall>(parts, cache, client, std::move(request), std::move(done))->Begin();
+  std::make_shared<BeatCall>(parts, cache, grace, client, std::move(request), std::move(done))
+      ->Begin();
 }
 
 }  // namespace server::nacos

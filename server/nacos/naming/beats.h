@@ -12,6 +12,7 @@
 #include <cstdint>
 
 #include "absl/status/statusor.h"
+#include "server/nacos/naming/grace.h"
 #include "server/nacos/naming/instance.h"
 #include "server/nacos/naming/service_cache.h"
 #include "server/nacos/naming/writes.h"
@@ -45,7 +46,7 @@ struct BeatRequest {
 };
 
 // Errors: NotFound for a light beat of an unknown instance; those of the calls.
-void Beat(const NamingParts& parts, ServiceCache* cache, const Client& client, BeatRequest request,
-          Client::Done<BeatTimes> done);
+void Beat(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+          BeatRequest request, Client::Done<BeatTimes> done);
 
 }  // namespace server::nacos

@@ -24,14 +24,21 @@ std::vector<std::string> UnneededKeys(const State& state, int64_t lease,
 
 }  // namespace
 
-bool AddStandIns(const State& state, const std::string& key, std::string_view value,
-                 int64_t own_lease, KeysByLease* stand_ins) {
+std::map<int64_t, std::string> EarlierKeysOf(const State& state, const std::string& key,
+                                             int64_t own_lease) {
   std::map<int64_t, std::string> all = KeysOfAddress(state, key);
-  if (all.empty() || all.contains(own_lease)) return false;
+  if (all.contains(own_lease)) all.clear();
+  return all;
+}
+
+bool AddNeededKeys(const State& state, const std::string& key, std::string_view value,
+                   int64_t own_lease, KeysByLease* needed) {
+  std::map<int64_t, std::string> all = EarlierKeysOf(state, key, own_lease);
+  if (all.empty()) return false;
   // A dead worker at the same address may have had other values.
   const auto differs = [&](const auto& one) { return ReadKey(state, one.second).value != value; };
   if (!std::ranges::all_of(all, differs)) std::erase_if(all, differs);
-  for (auto& [lease, found] : all) (*stand_ins)[lease].insert(std::move(found));
+  for (auto& [lease, found] : all) (*needed)[lease].insert(std::move(found));
   return true;
 }
 
@@ -51,6 +58,9 @@ void EarlierLeases::Keep(const KeysByLease& needed, base::TimePoint counts_from)
   Add(needed);
   // It watches a lease even after its client has left. Otherwise a program that keeps restarting
   // would renew the other keys for ever.
+  std::erase_if(unneeded_since_, [this](const auto& one) {
+    return UnneededKeys(*parts_.state, one.first, {}).empty();
+  });
   std::vector<int64_t> leases;
   leases.reserve(unneeded_since_.size());
   for (const auto& [lease, keys] : unneeded_since_) leases.push_back(lease);

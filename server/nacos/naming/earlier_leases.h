@@ -29,10 +29,12 @@ inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
 using KeysByLease = std::map<int64_t, std::set<std::string>>;
 
-// Adds the keys of other leases that stand for an instance which a connection cannot write.
-// Returns false if there are none, or if its own lease has the address.
-bool AddStandIns(const State& state, const std::string& key, std::string_view value,
-                 int64_t own_lease, KeysByLease* stand_ins);
+// The result of KeysOfAddress, or none if `own_lease` has the address.
+std::map<int64_t, std::string> EarlierKeysOf(const State& state, const std::string& key,
+                                             int64_t own_lease);
+// Adds those that stand for an instance which a connection cannot write. False if there are none.
+bool AddNeededKeys(const State& state, const std::string& key, std::string_view value,
+                   int64_t own_lease, KeysByLease* needed);
 
 class EarlierLeases {
  public:
@@ -41,7 +43,7 @@ class EarlierLeases {
 
   bool is_idle() const { return needed_.empty() && unneeded_since_.empty(); }
   bool IsDue() const { return parts_.gate->Now() >= due_at_; }
-  // Gets the stand-ins of all connections of this member. Before `counts_from`, clients may have
+  // Gets the needed keys of all connections of this member. Before `counts_from`, clients may have
   // been unable to ask for their keys.
   void Keep(const KeysByLease& needed, base::TimePoint counts_from);
   // Renews these at once, because their leases may be about to end.

@@ -1,38 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// grace.h: keeps the ephemeral instances of a restored or promoted cluster alive until their
-// clients can be back.
+// grace.h: keeps ephemeral instances alive while their clients wait for a new token.
 //
-// The new cluster refuses the old tokens, and clients log in again only when their timer says so.
-// That can take longer than their leases last.
-//
-// Threads: one.
+// Clients log in again only when their timer says so, which can take longer than their leases last.
+// Once a token's key is gone, nothing tells that token from a forged one. So the grace only renews
+// leases, and only for as long as that timer takes.
 
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <set>
+#include <string>
 
 #include "absl/status/status.h"
+#include "server/nacos/naming/instance.h"
+#include "server/nacos/naming/service_cache.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
 
 class Grace {
  public:
-  explicit Grace(const NamingParts* parts) : parts_(*parts) {}
+  // Both must outlive this.
+  Grace(const NamingParts* parts, ServiceCache* cache) : parts_(*parts), cache_(*cache) {}
 
-  // To be called several times a second while the member serves. Errors: those of the view.
+  // To be called by one thread, several times a second while the member serves. In a restored or
+  // promoted cluster it renews all instances, because clients may not have found the cluster yet.
+  // Errors: those of the view.
   absl::Status Step(const store::View& view);
+  // For any thread. Soon after tokens have ended, a beat or registration whose token is refused
+  // renews the leases at its address.
+  void NoteFailure(const Client& client, const absl::Status& failure, const ServiceId& service,
+                   const Instance& instance);
 
  private:
-  absl::Status Begin(const store::View& view);
+  base::Duration Length() const;
+  absl::Status FollowHistory(const store::View& view);
+  absl::Status RenewAt(const std::string& prefix, const Instance& address) const;
+  void Renew(int64_t lease) const;
 
   const NamingParts& parts_;
-  // The history that was last looked at.
+  ServiceCache& cache_;
+  std::atomic<base::TimePoint> refusals_count_until_ = base::TimePoint::min();
+  // Those of the last step.
+  std::shared_ptr<const store::AuthView> users_;
   uint64_t history_ = 0;
-  std::set<int64_t> leases_;
-  base::TimePoint until_;
+  // The leases that the history began with.
+  std::set<int64_t> inherited_;
+  base::TimePoint inherited_until_;
   base::TimePoint renew_at_;
 };
 

@@ -41,7 +41,7 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     RegisterPersistent(request->client(), service, instance, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
-    Beat(naming->parts, &naming->cache, request->client(),
+    Beat(naming->parts, &naming->cache, &naming->grace, request->client(),
          {service, instance, is_beat ? BeatKind::kLight : BeatKind::kRegister,
           !is_beat || NamesCluster(*request)},
          [done](const auto& times) { done(times.status()); });
@@ -74,7 +74,7 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
     request->Answer(HttpAnswer::OfJson(json.Finish()));
   };
-  Beat(naming->parts, &naming->cache, request->client(),
+  Beat(naming->parts, &naming->cache, &naming->grace, request->client(),
        {service, instance, is_full ? BeatKind::kFull : BeatKind::kLight, names_cluster}, done);
   return absl::OkStatus();
 }

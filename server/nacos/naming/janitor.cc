@@ -30,8 +30,8 @@ constexpr size_t kOrphansMax = 2000;
 
 }  // namespace
 
-Janitor::Janitor(const NamingParts* parts)
-    : parts_(*parts), sweep_at_(parts->gate->Now() + kSweepPause) {
+Janitor::Janitor(const NamingParts* parts, Grace* grace)
+    : parts_(*parts), grace_(*grace), sweep_at_(parts->gate->Now() + kSweepPause) {
   worker_.Start("nacos janitor", [this] {
     while (!worker_.StopsWithin(kJanitorPause)) Step();
   });

@@ -24,7 +24,7 @@ namespace server::nacos {
 
 class Janitor {
  public:
-  explicit Janitor(const NamingParts* parts);
+  Janitor(const NamingParts* parts, Grace* grace);
 
   // For the apply thread.
   void NoteChange() { has_changes_ = true; }
@@ -45,7 +45,7 @@ class Janitor {
   void DeleteOverlay(const std::string& address_key, int64_t revision) const;
 
   const NamingParts& parts_;
-  Grace grace_{&parts_};
+  Grace& grace_;
   std::atomic<bool> has_changes_ = true;
   base::TimePoint count_at_;
   mutable std::mutex mutex_;

@@ -56,6 +56,15 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
+void TellGrace(Grace* grace, const GrpcRequest& request, const ServiceId& service,
+               const absl::Status& failure) {
+  if (request["type"] == "deregisterInstance") return;
+  // All instances of a batch have one lease.
+  const auto& batch = request.json()["instances"].children;
+  const auto instance = Instance::Of(batch.empty() ? request.json()["instance"] : batch.front());
+  if (instance.ok()) grace->NoteFailure(request.client(), failure, service, *instance);
+}
+
 absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_persistent,
                              const Message& request) {
   ASSIGN_OR_RETURN(const ServiceId service, ServiceInMessage(*request));
@@ -90,15 +99,16 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     registration.left_key = named->Key(service) + kSessionSuffix;
   }
   registration.client = request->client().shared_from_this();
-  routes->AwaitSession(
-      request, [naming, registration = std::move(registration)](
-                   const Message& asked, const std::shared_ptr<Session>& session) mutable {
-        registration.done = [session, answer = AnswerWithType(asked)](const absl::Status& status) {
-          session->NoteFailure(status);
-          answer(status);
-        };
-        naming->registrar.Change(session, std::move(registration));
-      });
+  routes->AwaitSession(request,
+                       [naming, service, registration = std::move(registration)](
+                           const Message& asked, const std::shared_ptr<Session>& session) mutable {
+                         registration.done = [=](const absl::Status& status) {
+                           session->NoteFailure(status);
+                           if (!status.ok()) TellGrace(&naming->grace, *asked, service, status);
+                           AnswerWithType(asked)(status);
+                         };
+                         naming->registrar.Change(session, std::move(registration));
+                       });
   return absl::OkStatus();
 }
 

@@ -16,7 +16,8 @@ Naming::Naming(const NamingParts& given, size_t cache_bytes,
       cache(parts.state, cache_bytes),
       subscriptions(&cache, parts.state, parts.backend->clock),
       registrar(&parts),
-      janitor(&parts),
+      grace(&parts, &cache),
+      janitor(&parts, &grace),
       prober(&parts, probe_networks) {
   subscriptions.loop().Start("nacos pushes");
   registrar.loop().Start("nacos instances");

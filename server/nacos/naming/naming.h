@@ -14,6 +14,7 @@
 
 #include "server/nacos/grpc_face.h"
 #include "server/nacos/http_face.h"
+#include "server/nacos/naming/grace.h"
 #include "server/nacos/naming/janitor.h"
 #include "server/nacos/naming/prober.h"
 #include "server/nacos/naming/registrar.h"
@@ -39,6 +40,7 @@ struct Naming {
   ServiceCache cache;
   Subscriptions subscriptions;
   Registrar registrar;
+  Grace grace;
   Janitor janitor;
   Prober prober;
 };

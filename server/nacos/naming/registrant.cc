@@ -16,6 +16,7 @@ namespace {
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
 // One delete of a prefix makes all connections repair at once.
 constexpr size_t kRepairBytesMax = 4 << 20;
+constexpr size_t kLeftBytes = 48;
 // A delete of keys on this lease only checks the right. The server grants positive ids.
 constexpr int64_t kNoSuchLease = std::numeric_limits<int64_t>::min();
 
@@ -79,6 +80,20 @@ const Client& Registrant::ClientOfWrite() {
   return queue_.current()->is_repair ? *client_ : *queue_.current()->registration.client;
 }
 
+bool Registrant::IsOnEarlierLease(const std::string& key) const {
+  return !EarlierKeysOf(*parts_.state, key, lease_).empty();
+}
+
+Room Registrant::RoomOfWrite() {
+  const Registration& registration = queue_.current()->registration;
+  const auto held = held_.find(registration.prefix);
+  const bool takes_over = (held == held_.end() || held->second.values.empty()) &&
+                          std::ranges::any_of(registration.values, [this](const auto& one) {
+                            return IsOnEarlierLease(one.first);
+                          });
+  return takes_over ? Room::kOfTakeover : Room::kWithMargin;
+}
+
 void Registrant::Try() {
   const WriteQueue::Write& write = *queue_.current();
   if (const absl::Status format = CheckEphemeralFormat(*parts_.gate); !format.ok())
@@ -122,7 +137,7 @@ void Registrant::Send() {
   if (!attempt_->is_by_server)
     return ClientOfWrite().Call<etcdserverpb::TxnResponse>(
         kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
-        Room::kWithMargin);
+        RoomOfWrite());
   // The margin has admitted the takeover that this spare key answers.
   KeepAsServer(*parts_.gate, std::move(command), done);
 }
@@ -137,9 +152,8 @@ void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
 
 void Registrant::OnWritten(const absl::Status& outcome) {
   // No old token, lack of room or newer schema may end what the client has registered.
-  const bool may_pass =
-      IsRefusal(outcome) ? !absl::IsPermissionDenied(outcome)
-                         : absl::IsResourceExhausted(outcome) || absl::IsInvalidArgument(outcome);
+  const bool may_pass = IsRefusalOfToken(outcome) || absl::IsResourceExhausted(outcome) ||
+                        absl::IsInvalidArgument(outcome);
   if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
     return Send();
   Attempt attempt = *std::exchange(attempt_, std::nullopt);
@@ -150,8 +164,9 @@ void Registrant::OnWritten(const absl::Status& outcome) {
   if (outcome.ok()) {
     client_ = ClientOfWrite().shared_from_this();
     if (HasTakenOver(*parts_.state, plan)) stays_until_ = parts_.gate->Now() + kSpareTime;
-    if (plan.values.empty() && !queue_.current()->is_repair && left_.size() < kBatchMax)
-      left_.insert(std::hash<std::string>()(prefix));
+    if (plan.values.empty() && !queue_.current()->is_repair && left_.size() < kBatchMax &&
+        left_.insert(std::hash<std::string>()(prefix)).second)
+      bytes_ += kLeftBytes;
     for (const std::string& key : plan.touched) held.doubtful.erase(key);
     for (const auto& [key, value] : plan.values) held.doubtful.erase(key);
     // Somebody may have deleted them before they had an owner here.
@@ -184,24 +199,23 @@ void Registrant::OnFailure(const absl::Status& failure) {
 void Registrant::CheckRights() {
   std::vector<std::string> keys;
   for (const auto& [key, value] : queue_.current()->registration.values) {
-    if (permitted_.contains(key)) continue;
-    const auto leases = KeysOfAddress(*parts_.state, key);
-    if (!leases.empty() && !leases.contains(lease_)) keys.push_back(key);
+    if (!permitted_.contains(key) && IsOnEarlierLease(key)) keys.push_back(key);
   }
   if (keys.empty()) return OnRightsChecked(keys);
   ClientOfWrite().Call<etcdserverpb::TxnResponse>(
       kTxnMethod, CheckOfWriteRights(keys),
       [keys, done = OnLoop(&Registrant::OnRightsChecked)](const auto& checked) {
         checked.ok() ? done(keys) : done(checked.status());
-      });
+      },
+      RoomOfWrite());
 }
 
 void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
   if (!keys.ok() && !IsLasting(keys.status())) return OnFailure(keys.status());
   KeysByLease needed;
   for (const std::string& key : keys.value_or(std::vector<std::string>())) {
-    if (AddStandIns(*parts_.state, key, queue_.current()->registration.values.at(key), lease_,
-                    &needed))
+    if (AddNeededKeys(*parts_.state, key, queue_.current()->registration.values.at(key), lease_,
+                      &needed))
       permitted_.insert(key);
   }
   earlier_->Add(needed);
@@ -213,7 +227,7 @@ void Registrant::AddEarlierKeys(KeysByLease* needed) {
   const auto wanted = queue_.Wanted();
   std::erase_if(permitted_, [&](const std::string& key) {
     return !wanted.contains(key) ||
-           !AddStandIns(*parts_.state, key, wanted.at(key), lease_, needed);
+           !AddNeededKeys(*parts_.state, key, wanted.at(key), lease_, needed);
   });
   if (!permitted_.empty()) came_back_at_ = parts_.gate->Now();
 }

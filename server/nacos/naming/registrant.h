@@ -91,7 +91,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys);
   void OnFailure(const absl::Status& failure);
   const Client& ClientOfWrite();
+  Room RoomOfWrite();
 
+  bool IsOnEarlierLease(const std::string& key) const;
   // True if the end of the attempt will look at this key again.
   bool Defers(const std::string& key);
   void SetLease(int64_t lease);

@@ -3,12 +3,15 @@
 package nacos
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
@@ -85,4 +88,42 @@ func TestAnInstanceOutlastsTheSecondReconnectOfPython(t *testing.T) {
 	must.Succeed(t, java.Register("orders", At("b", nil)))
 	java.Close()
 	awaitInstances(t, HTTP{Address: member.NacosAddress}, "a:80")
+}
+
+func TestOnlyATakeoverPassesALimitOfRequests(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1).Member(0)
+	client := must.Return[*clientv3.Client](t)(member.Connect())
+	defer client.Close()
+	registerAll := func(connection *GRPC, ip string) error {
+		for service := range 200 {
+			if err := connection.Register(fmt.Sprint("s", service), At(ip, nil)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	must.Succeed(t, registerAll(Connect(t, member.NacosAddress, clientIP), "a"))
+	setLimit(t, client, "--requests=1")
+	must.Succeed(t, member.Restart())
+	connection := Connect(t, member.NacosAddress, clientIP)
+	must.Succeed(t, registerAll(connection, "a"))
+	if refused := refusalsOfLimit(member); refused != 0 {
+		t.Errorf("the limit has refused %v takeovers", refused)
+	}
+	must.Happen(t, "a change counts", func() bool {
+		_ = connection.Register("s0", At("a", Fields{"at": time.Now().String()}))
+		return refusalsOfLimit(member) > 0
+	})
+	asked := metadata.AppendToOutgoingContext(patient(t), "datum-uncounted", "1")
+	must.Happen(t, "a client that asks to pass counts", func() bool {
+		_, err := client.Put(asked, "/nacos/x", "")
+		return status.Code(err) == codes.ResourceExhausted
+	})
+}
+
+func refusalsOfLimit(member *launcher.Member) float64 {
+	// The metric appears with the first refusal.
+	refusals, _ := member.Metric(`datum_limit_refusals_total{limit="few"}`)
+	return refusals
 }

@@ -25,8 +25,8 @@ var (
 )
 
 // startWithRights returns a cluster with the three configurations, and the user "team".
-func startWithRights(t *testing.T, members int) (*launcher.Cluster, *clientv3.Client) {
-	cluster, ctx := Start(t, members), patient(t)
+func startWithRights(t *testing.T, members int, flags ...string) (*launcher.Cluster, *clientv3.Client) {
+	cluster, ctx := Start(t, members, flags...), patient(t)
 	for _, config := range []Config{writable, readable, hidden} {
 		publish(t, HTTP{Address: cluster.Member(0).NacosAddress}, config, "one")
 	}

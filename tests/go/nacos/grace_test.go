@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
+)
+
+// startProviders gives the user "team" the right to all services, and logs that user in.
+func startProviders(t *testing.T, flags ...string) (*launcher.Member, *clientv3.Client, HTTP) {
+	t.Parallel()
+	cluster, root := startWithRights(t, 1, flags...)
+	const services = "/nacos/service/"
+	_, err := root.RoleGrantPermission(patient(t), "team", services, clientv3.GetPrefixRangeEnd(services), clientv3.PermissionType(clientv3.PermReadWrite))
+	must.Succeed(t, err)
+	member := cluster.Member(0)
+	return member, root, must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn("team", launcher.Password))
+}
+
+// ageOfLeases returns the seconds since all leases were last renewed.
+func ageOfLeases(t *testing.T, root *clientv3.Client) (age int64) {
+	leases := must.Return[*clientv3.LeaseLeasesResponse](t)(root.Leases(patient(t))).Leases
+	if len(leases) == 0 {
+		t.Fatal("the instance has gone")
+	}
+	for _, lease := range leases {
+		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(root.TimeToLive(patient(t), lease.ID))
+		age = max(age, times.GrantedTTL-times.TTL)
+	}
+	return age
+}
+
+func TestARefusedBeatCountsOnlySoonAfterTokensHaveEnded(t *testing.T) {
+	t.Parallel()
+	setPassword := func(root *clientv3.Client) error {
+		_, err := root.UserChangePassword(patient(t), "team", launcher.Password)
+		return err
+	}
+	for name, event := range map[string]struct {
+		run    func(root *clientv3.Client) error
+		counts bool
+	}{
+		"the same password": {setPassword, true},
+		"off and on": {func(root *clientv3.Client) error {
+			_, offErr := root.AuthDisable(patient(t))
+			_, onErr := root.AuthEnable(patient(t))
+			return errors.Join(offErr, onErr)
+		}, true},
+		"the user is made again": {func(root *clientv3.Client) error {
+			_, deleteErr := root.UserDelete(patient(t), "team")
+			_, addErr := root.UserAdd(patient(t), "team", launcher.Password)
+			_, grantErr := root.UserGrantRole(patient(t), "team", "team")
+			return errors.Join(deleteErr, addErr, grantErr)
+		}, true},
+		"the user loses the right": {func(root *clientv3.Client) error {
+			_, err := root.UserRevokeRole(patient(t), "team", "team")
+			return errors.Join(err, setPassword(root))
+		}, false},
+		"another user is added": {func(root *clientv3.Client) error {
+			_, err := root.UserAdd(patient(t), "other", launcher.Password)
+			return err
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, root, team := startProviders(t, "--auth-token-ttl=20")
+			must.Succeed(t, changeByHTTP(team, "POST", "a", "metadata=preserved.heart.beat.timeout=400000,preserved.ip.delete.timeout=500000"))
+			team.Token = "ended"
+			ageAfterBeat := func() int64 {
+				_, err := beat(team, "a", "")
+				wantCode(t, "the beat", err, 403)
+				time.Sleep(time.Second)
+				return ageOfLeases(t, root)
+			}
+			must.Happen(t, "the grace of the start ends", func() bool { return ageAfterBeat() > 8 })
+			must.Succeed(t, event.run(root))
+			if event.counts {
+				must.Happen(t, "a beat counts", func() bool { return ageAfterBeat() < 8 })
+				return
+			}
+			for range 3 {
+				if ageAfterBeat() < 8 {
+					t.Fatal("a beat counts")
+				}
+			}
+		})
+	}
+}
+
+func TestARefusedRegistrationRenewsTheEarlierLease(t *testing.T) {
+	member, root, team := startProviders(t)
+	register := func(token string) error {
+		connection := Connect(t, team.Address, clientIP)
+		connection.Token = token
+		return connection.Register("orders", At("a", nil))
+	}
+	must.Succeed(t, register(team.Token))
+	must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(patient(t), "team", launcher.Password))
+	must.Succeed(t, member.Restart())
+	ageAfter := func(token string) int64 {
+		wantCode(t, "the registration", register(token), 403)
+		time.Sleep(time.Second)
+		return ageOfLeases(t, root)
+	}
+	must.Happen(t, "a stranger renews nothing", func() bool { return ageAfter("") > 8 })
+	must.Happen(t, "the ended token renews", func() bool { return ageAfter(team.Token) < 8 })
+}
