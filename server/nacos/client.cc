@@ -45,7 +45,7 @@ class Client::InnerCall final : public rpc::Call {
   std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     if (method_.only_permits && name == kPermitOnlyMetadata) return "1";
-    if (method_.room == Room::kOfTakeover && name == kUncountedMetadata) return "1";
+    if (method_.room == Room::kUncounted && name == kUncountedMetadata) return "1";
     if (name != "token" || token_.empty()) return std::nullopt;
     return token_;
   }

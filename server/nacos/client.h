@@ -81,8 +81,9 @@ struct Backend {
 enum class Room {
   kQuota,
   kWithMargin,
-  // It also passes the limits of requests, because the earlier lease does not wait for its turn.
-  kOfTakeover,
+  // It also passes the limits of requests. It is for what a client repeats after a reconnect,
+  // because its earlier lease does not wait for its turn.
+  kUncounted,
 };
 
 class Client : public std::enable_shared_from_this<Client> {

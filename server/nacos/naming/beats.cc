@@ -25,6 +25,7 @@ namespace server::nacos {
 namespace {
 
 constexpr int64_t kBeatTimeMaxMs = int64_t{24} * 3600 * 1000;
+constexpr int64_t kFirstBeatSlackMs = 2000;
 
 std::chrono::seconds TtlOf(int64_t ms) {
   return std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(ms));
@@ -33,7 +34,7 @@ std::chrono::seconds TtlOf(int64_t ms) {
 // Reads both keys, gives each a living lease, and writes what has changed.
 class BeatCall : public std::enable_shared_from_this<BeatCall> {
  public:
-  BeatCall(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+  BeatCall(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
            BeatRequest request, Client::Done<BeatTimes> done)
       : parts_(parts),
         cache_(*cache),
@@ -50,7 +51,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     if (++attempts_ > kAttemptsMax)
       return done_(absl::AbortedError("datum: others keep changing this instance"));
     PermitRead(*client_, service_.Prefix(), std::bind_front(&BeatCall::GoOn, shared_from_this()),
-               /*is_beat=*/kind_ != BeatKind::kRegister);
+               kind_ == BeatKind::kRegister ? Reader::kQuery : Reader::kBeat);
   }
 
  private:
@@ -66,7 +67,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   };
 
   void GoOn(const absl::StatusOr<store::Caller>& caller) {
-    grace_.NoteFailure(*client_, caller.status(), service_, instance_);
+    if (grace_.Excuses(*client_, caller.status())) grace_.RenewBeats(service_, instance_);
     const absl::Status planned = caller.ok() ? Plan(*caller) : caller.status();
     if (!planned.ok()) return done_(planned);
     Lease(0);
@@ -159,8 +160,11 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       ASSIGN_OR_RETURN(const std::string newest, NewestCluster());
       beat.is_new = !newest.empty() && newest != instance_.cluster;
     }
-    beat.ttl = TtlOf(times_.delete_ms);
-    healthy.ttl = TtlOf(times_.unhealthy_ms);
+    // The first beat comes after the default interval, and then moves the keys to shorter leases.
+    const int64_t least_ms =
+        !is_known && kind_ == BeatKind::kRegister ? BeatTimes().interval_ms + kFirstBeatSlackMs : 0;
+    beat.ttl = TtlOf(std::max(times_.delete_ms, least_ms));
+    healthy.ttl = TtlOf(std::max(times_.unhealthy_ms, least_ms));
     healthy.is_wanted = wanted.healthy || kind_ != BeatKind::kRegister;
     return absl::OkStatus();
   }
@@ -261,7 +265,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
 
   const NamingParts& parts_;
   ServiceCache& cache_;
-  Grace& grace_;
+  const Grace& grace_;
   const std::shared_ptr<const Client> client_;
   const ServiceId service_;
   Instance instance_;
@@ -298,7 +302,7 @@ absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
       "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");
 }
 
-void Beat(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+void Beat(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
           BeatRequest request, Client::Done<BeatTimes> done) {
   if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
     return done(format);

@@ -46,7 +46,7 @@ struct BeatRequest {
 };
 
 // Errors: NotFound for a light beat of an unknown instance; those of the calls.
-void Beat(const NamingParts& parts, ServiceCache* cache, Grace* grace, const Client& client,
+void Beat(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
           BeatRequest request, Client::Done<BeatTimes> done);
 
 }  // namespace server::nacos

@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "server/nacos/layout.h"
+#include "server/nacos/naming/earlier_leases.h"
 #include "store/ancestry/ancestry.h"
 #include "store/kv/view.h"
 
@@ -21,13 +22,12 @@ constexpr base::Duration kGraceSlack = std::chrono::seconds(15);
 // After a restore, dead instances stay for so long too.
 constexpr base::Duration kGraceMax = std::chrono::minutes(30);
 
-// A start ends the member's tickets, and may have hidden any other change.
+// A start ends the member's tickets, and may have hidden any other change. A new user may replace
+// one of the same name.
 bool MayHaveEndedTokens(const store::AuthView* before, const store::AuthView& now) {
   if (before == nullptr || !before->enabled || before->token_key != now.token_key) return true;
-  return before->revision != now.revision &&
-         std::ranges::any_of(before->users, [&](const auto& one) {
-           const auto* const user = now.Find(one.first);
-           return user == nullptr || user->since != one.second->since;
+  return before->revision != now.revision && std::ranges::any_of(now.users, [&](const auto& one) {
+           return one.second->since > before->revision;
          });
 }
 
@@ -69,39 +69,34 @@ absl::Status Grace::Step(const store::View& view) {
   return absl::OkStatus();
 }
 
-void Grace::NoteFailure(const Client& client, const absl::Status& failure, const ServiceId& service,
-                        const Instance& instance) {
-  if (!IsRefusalOfToken(failure) || client.credentials().token.empty() ||
-      parts_.gate->Now() >= refusals_count_until_.load())
-    return;
-  Instance address;
-  address.ip = instance.ip;
-  address.port = instance.port;
-  // The client repeats its call, and the state reports its own damage.
-  parts_.backend->run_blocking(
-      [this, prefix = service.Prefix(), address] { RenewAt(prefix, address).IgnoreError(); });
+bool Grace::Excuses(const Client& client, const absl::Status& failure) const {
+  return IsRefusalOfToken(failure) && !client.credentials().token.empty() &&
+         parts_.gate->Now() < refusals_count_until_.load();
 }
 
-absl::Status Grace::RenewAt(const std::string& prefix, const Instance& address) const {
-  ASSIGN_OR_RETURN(const ServiceRef service, cache_.Get(prefix));
-  return parts_.state->WithView([&](const std::shared_ptr<const store::View>& view) {
-    const auto renew = [&](std::string_view key, const store::Datum& datum) {
-      // A user who has been deleted, or has lost the right, will not be back.
-      const store::Caller writer = {.user = std::string(datum.origin.user)};
-      if (datum.lease != 0 && (writer.user.empty() || view->auth->CheckWrite(writer, key, "").ok()))
-        Renew(datum.lease);
-      return true;
-    };
-    for (const Place* const place : service->FindInClusters(address)) {
-      const std::string keys = prefix + place->address + "+";
-      RETURN_IF_ERROR(view->keys().Scan({keys, store::EndOfPrefix(keys)}, store::kNewest, renew));
+void Grace::RenewBeats(const ServiceId& service, const Instance& instance) const {
+  const Instance address = {instance.ip, instance.port};
+  // The client beats again if too many jobs wait, and the state reports its own damage.
+  parts_.backend->run_blocking([this, prefix = service.Prefix(), address] {
+    const absl::StatusOr<ServiceRef> found = cache_.Get(prefix);
+    if (!found.ok()) return;
+    for (const Place* const place : (*found)->FindInClusters(address)) {
+      for (const char* const suffix : {kBeatSuffix, kHealthySuffix})
+        Renew(ReadKey(*parts_.state, prefix + place->address + suffix).lease);
     }
-    return absl::OkStatus();
   });
 }
 
+void Grace::RenewSessions(const SessionValues& values) const {
+  KeysByLease needed;
+  for (const auto& [key, value] : values)
+    AddNeededKeys(*parts_.state, key, value, /*own_lease=*/0, &needed);
+  for (const auto& [lease, keys] : needed) Renew(lease);
+}
+
 void Grace::Renew(int64_t lease) const {
-  parts_.leases->KeepAlive(lease, parts_.gate->Now() + kGracePause, [](const auto&) {});
+  if (lease != 0)
+    parts_.leases->KeepAlive(lease, parts_.gate->Now() + kGracePause, [](const auto&) {});
 }
 
 }  // namespace server::nacos

@@ -12,11 +12,11 @@
 #include <cstdint>
 #include <memory>
 #include <set>
-#include <string>
 
 #include "absl/status/status.h"
 #include "server/nacos/naming/instance.h"
 #include "server/nacos/naming/service_cache.h"
+#include "server/nacos/naming/write_plan.h"
 #include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
@@ -30,15 +30,17 @@ class Grace {
   // promoted cluster it renews all instances, because clients may not have found the cluster yet.
   // Errors: those of the view.
   absl::Status Step(const store::View& view);
-  // For any thread. Soon after tokens have ended, a beat or registration whose token is refused
-  // renews the leases at its address.
-  void NoteFailure(const Client& client, const absl::Status& failure, const ServiceId& service,
-                   const Instance& instance);
+
+  // These are for any thread. Soon after tokens have ended, a call whose token is refused shows
+  // that its client lives.
+  bool Excuses(const Client& client, const absl::Status& failure) const;
+  // Renew the leases of the instance that such a call names.
+  void RenewBeats(const ServiceId& service, const Instance& instance) const;
+  void RenewSessions(const SessionValues& values) const;
 
  private:
   base::Duration Length() const;
   absl::Status FollowHistory(const store::View& view);
-  absl::Status RenewAt(const std::string& prefix, const Instance& address) const;
   void Renew(int64_t lease) const;
 
   const NamingParts& parts_;

@@ -56,13 +56,13 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
-void TellGrace(Grace* grace, const GrpcRequest& request, const ServiceId& service,
-               const absl::Status& failure) {
-  if (request["type"] == "deregisterInstance") return;
-  // All instances of a batch have one lease.
-  const auto& batch = request.json()["instances"].children;
-  const auto instance = Instance::Of(batch.empty() ? request.json()["instance"] : batch.front());
-  if (instance.ok()) grace->NoteFailure(request.client(), failure, service, *instance);
+// Reads the request again, so that no registration must keep a copy for this rare case.
+void RenewEarlierLeases(const Grace& grace, const GrpcRequest& request, const ServiceId& service) {
+  const Json& json = request.json();
+  const auto registration = request["type"] == "registerInstance"
+                                ? RegistrationOf(service, {&json["instance"], 1})
+                                : RegistrationOf(service, json["instances"].children);
+  if (registration.ok()) grace.RenewSessions(registration->values);
 }
 
 absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_persistent,
@@ -104,7 +104,8 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
                            const Message& asked, const std::shared_ptr<Session>& session) mutable {
                          registration.done = [=](const absl::Status& status) {
                            session->NoteFailure(status);
-                           if (!status.ok()) TellGrace(&naming->grace, *asked, service, status);
+                           if (naming->grace.Excuses(asked->client(), status))
+                             RenewEarlierLeases(naming->grace, *asked, service);
                            AnswerWithType(asked)(status);
                          };
                          naming->registrar.Change(session, std::move(registration));

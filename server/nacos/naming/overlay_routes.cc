@@ -80,6 +80,23 @@ void Override(const HttpRequest& request, const Instance& given, bool resets, Ov
   if (FlagOf(request[kEndsSwitchName], false)) overlay->enabled.reset();
 }
 
+// An editor sends the provider's entries back, and these must follow its next registration.
+void DropEntries(const Metadata& of_provider, Metadata* given) {
+  std::erase_if(*given, [&](const auto& entry) {
+    const auto own = of_provider.find(entry.first);
+    return own != of_provider.end() && own->second == entry.second;
+  });
+}
+
+Metadata OfOperator(Metadata given, const Place& place, const Overlay& old) {
+  for (const Host& host : place.hosts) {
+    Metadata own = host.Decode().metadata;
+    for (const auto& [name, value] : old.metadata) own.erase(name);
+    DropEntries(own, &given);
+  }
+  return given;
+}
+
 // As released, this also changes the instance itself, but not its provider's metadata. The overlay
 // keeps the change through the next registration.
 absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
@@ -92,10 +109,7 @@ absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& servi
   if (has_overlays && !request["metadata"].empty()) {
     ASSIGN_OR_RETURN(Metadata own, MetadataOf(json["metadata"]));
     overlay.metadata = std::exchange(instance.metadata, std::move(own));
-    // An editor sends the provider's entries back, and these must follow its next registration.
-    std::erase_if(overlay.metadata, [&](const auto& entry) {
-      return std::ranges::count(instance.metadata, entry) > 0;
-    });
+    DropEntries(instance.metadata, &overlay.metadata);
   }
   keys->persistent = instance.Encode(service);
   const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();
@@ -135,7 +149,9 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
     Overlay overlay = Overlay::Decode(keys->overlay);
     const bool resets = !is_patch && is_ephemeral;
     Override(request, given, resets, &overlay);
-    if (resets || !request["metadata"].empty()) overlay.metadata = given.metadata;
+    if (resets || !request["metadata"].empty())
+      overlay.metadata =
+          place == nullptr ? given.metadata : OfOperator(given.metadata, *place, overlay);
     keys->overlay = overlay.Encode();
     return absl::OkStatus();
   }));

@@ -91,7 +91,7 @@ Room Registrant::RoomOfWrite() {
                           std::ranges::any_of(registration.values, [this](const auto& one) {
                             return IsOnEarlierLease(one.first);
                           });
-  return takes_over ? Room::kOfTakeover : Room::kWithMargin;
+  return takes_over ? Room::kUncounted : Room::kWithMargin;
 }
 
 void Registrant::Try() {

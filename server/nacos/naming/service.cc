@@ -118,7 +118,8 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
     open_.address = parts.address;
   }
   open_.stamp = absl::HashOf(open_.stamp, std::string(parts.suffix), revision);
-  if (parts.suffix.empty()) open_.persistent = value;
+  if (parts.suffix.empty())
+    std::tie(open_.persistent, open_.persistent_revision) = std::pair(value, revision);
   if (parts.suffix == kOverlaySuffix) open_.overlay = value;
   if (parts.suffix == kSettingsSuffix) {
     service_.settings = ServiceSettings::Decode(value);
@@ -139,7 +140,9 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
 // life.
 Place ServiceBuilder::PlaceOf(const Values& values) const {
   const bool by_session = !values.sessions.empty();
-  const bool by_beats = !by_session && !values.beat.empty();
+  const bool has_become_persistent = !values.beats_in_time && !values.persistent.empty() &&
+                                     values.persistent_revision > values.beat_revision;
+  const bool by_beats = !by_session && !values.beat.empty() && !has_become_persistent;
   const Overlay overlay = Overlay::Decode(values.overlay);
   Place place = {values.address, values.stamp, {}, values.beat_revision};
   std::set<std::string> listed;

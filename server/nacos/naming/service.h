@@ -110,6 +110,7 @@ class ServiceBuilder {
     size_t sessions_bytes = 0;
     std::string beat;
     std::string overlay;
+    int64_t persistent_revision = 0;
     int64_t beat_revision = 0;
     bool beats_in_time = false;
   };

@@ -18,14 +18,17 @@
 namespace server::nacos {
 
 void PermitRead(const Client& client, const std::string& prefix,
-                const Client::Done<store::Caller>& done, bool is_beat) {
+                const Client::Done<store::Caller>& done, Reader reader) {
   datum::nacos::ListenRequest request;
   request.add_keys(prefix);
-  const char* const method = is_beat ? kBeatMethod : kListenMethod;
-  client.Call<datum::nacos::ListenResponse>(method, request, [done](const auto& allowed) {
-    if (!allowed.ok()) return done(allowed.status());
-    done(store::Caller{.user = allowed->user(), .token_revision = allowed->token_revision()});
-  });
+  const char* const method = reader == Reader::kBeat ? kBeatMethod : kListenMethod;
+  client.Call<datum::nacos::ListenResponse>(
+      method, request,
+      [done](const auto& allowed) {
+        if (!allowed.ok()) return done(allowed.status());
+        done(store::Caller{.user = allowed->user(), .token_revision = allowed->token_revision()});
+      },
+      reader == Reader::kSubscription ? Room::kUncounted : Room::kQuota);
 }
 
 size_t ServiceCache::Entry::Bytes() const {

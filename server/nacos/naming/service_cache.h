@@ -24,10 +24,13 @@ namespace server::nacos {
 
 using ServiceRef = std::shared_ptr<const Service>;
 
+// A limit of requests counts only queries.
+enum class Reader { kQuery, kSubscription, kBeat };
+
 // Checks that the client may read the service, and waits until this member has all committed
 // changes. `done` may wait for the disk.
 void PermitRead(const Client& client, const std::string& prefix,
-                const Client::Done<store::Caller>& done, bool is_beat = false);
+                const Client::Done<store::Caller>& done, Reader reader = Reader::kQuery);
 
 class ServiceCache {
  public:

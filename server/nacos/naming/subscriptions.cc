@@ -69,14 +69,15 @@ void Subscriptions::Serve(const Client& client, std::shared_ptr<Session> session
     RETURN_IF_ERROR(Subscribe(session, caller, *service, list));
     return std::move(list.info);
   };
-  PermitRead(client, prefix,
-             [this, is_ordered, answer = std::move(answer),
-              done = std::move(done)](const absl::StatusOr<store::Caller>& caller) {
-               if (!caller.ok()) return done(caller.status());
-               if (!is_ordered) return done(answer(*caller));
-               if (!loop_.Post([=] { done(answer(*caller)); }))
-                 done(ErrorStatus(WireError::kStopped));
-             });
+  PermitRead(
+      client, prefix,
+      [this, is_ordered, answer = std::move(answer),
+       done = std::move(done)](const absl::StatusOr<store::Caller>& caller) {
+        if (!caller.ok()) return done(caller.status());
+        if (!is_ordered) return done(answer(*caller));
+        if (!loop_.Post([=] { done(answer(*caller)); })) done(ErrorStatus(WireError::kStopped));
+      },
+      wish == Wish::kSubscribe ? Reader::kSubscription : Reader::kQuery);
 }
 
 absl::Status Subscriptions::Subscribe(const std::shared_ptr<Session>& session,

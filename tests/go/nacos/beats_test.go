@@ -141,12 +141,7 @@ func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
 		t.Helper()
 		var answer struct{ ClientBeatInterval int }
 		must.Succeed(t, web.JSON("PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &answer))
-		got := []int64{int64(answer.ClientBeatInterval)}
-		for _, key := range must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs {
-			if key.Lease != 0 {
-				got = append(got, must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(key.Lease))).GrantedTTL)
-			}
-		}
+		got := append([]int64{int64(answer.ClientBeatInterval)}, grantedTTLs(t, client)...)
 		if fmt.Sprint(got) != want {
 			t.Errorf("the interval and the TTLs are %v, want %s", got, want)
 		}
@@ -167,4 +162,50 @@ func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
 	must.Happen(t, "the unused leases end", func() bool { return leases() <= before })
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
 	afterABeat("[5000 500 400]")
+}
+
+// Java's client 1.4 and Node's send it after the default interval.
+func TestShortTimesBeginWithTheFirstBeat(t *testing.T) {
+	web, client := startOne(t, "--election-timeout=1000")
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.interval=1000,preserved.heart.beat.timeout=4000,preserved.ip.delete.timeout=5000"))
+	if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[7 7]" {
+		t.Errorf("the first TTLs are %s", ttls)
+	}
+	wantBeat(t, web, "a", "", 10200)
+	if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[5 4]" {
+		t.Errorf("after a beat they are %s", ttls)
+	}
+}
+
+func grantedTTLs(t *testing.T, client *clientv3.Client) (ttls []int64) {
+	for _, key := range must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs {
+		if key.Lease != 0 {
+			ttls = append(ttls, must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(key.Lease))).GrantedTTL)
+		}
+	}
+	return ttls
+}
+
+func TestASilentInstanceHidesOnlyAnOlderPersistentOne(t *testing.T) {
+	web, _ := startOne(t)
+	const silent = "healthy=false&metadata=preserved.ip.delete.timeout=300000"
+	for i, registration := range []string{silent, "ephemeral=false", silent + "1"} {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", registration))
+		if host := listed(t, web).Hosts[0]; host.Healthy != (i == 1) {
+			t.Errorf("after %s: %+v", registration, host)
+		}
+	}
+}
+
+func TestAnEditFreezesOnlyTheMetadataThatItChanges(t *testing.T) {
+	web, _ := startOne(t)
+	provider := Connect(t, web.Address, clientIP)
+	must.Succeed(t, provider.Register("orders", At("a", Fields{"release": "1", "zone": "x"})))
+	for range 2 {
+		must.Succeed(t, changeByHTTP(web, "PUT", "a", "metadata=release=1,zone=y"))
+	}
+	must.Succeed(t, provider.Register("orders", At("a", Fields{"release": "2", "zone": "x"})))
+	if metadata := fmt.Sprint(listed(t, web).Hosts[0].Metadata); metadata != "map[release:2 zone:y]" {
+		t.Error(metadata)
+	}
 }

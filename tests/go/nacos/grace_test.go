@@ -39,15 +39,14 @@ func ageOfLeases(t *testing.T, root *clientv3.Client) (age int64) {
 
 func TestARefusedBeatCountsOnlySoonAfterTokensHaveEnded(t *testing.T) {
 	t.Parallel()
-	setPassword := func(root *clientv3.Client) error {
-		_, err := root.UserChangePassword(patient(t), "team", launcher.Password)
-		return err
-	}
 	for name, event := range map[string]struct {
 		run    func(root *clientv3.Client) error
 		counts bool
 	}{
-		"the same password": {setPassword, true},
+		"the same password": {func(root *clientv3.Client) error {
+			_, err := root.UserChangePassword(patient(t), "team", launcher.Password)
+			return err
+		}, true},
 		"off and on": {func(root *clientv3.Client) error {
 			_, offErr := root.AuthDisable(patient(t))
 			_, onErr := root.AuthEnable(patient(t))
@@ -59,12 +58,12 @@ func TestARefusedBeatCountsOnlySoonAfterTokensHaveEnded(t *testing.T) {
 			_, grantErr := root.UserGrantRole(patient(t), "team", "team")
 			return errors.Join(deleteErr, addErr, grantErr)
 		}, true},
-		"the user loses the right": {func(root *clientv3.Client) error {
-			_, err := root.UserRevokeRole(patient(t), "team", "team")
-			return errors.Join(err, setPassword(root))
+		"the user is deleted": {func(root *clientv3.Client) error {
+			_, err := root.UserDelete(patient(t), "team")
+			return err
 		}, false},
-		"another user is added": {func(root *clientv3.Client) error {
-			_, err := root.UserAdd(patient(t), "other", launcher.Password)
+		"a role is added": {func(root *clientv3.Client) error {
+			_, err := root.RoleAdd(patient(t), "other")
 			return err
 		}, false},
 	} {
@@ -95,16 +94,16 @@ func TestARefusedBeatCountsOnlySoonAfterTokensHaveEnded(t *testing.T) {
 
 func TestARefusedRegistrationRenewsTheEarlierLease(t *testing.T) {
 	member, root, team := startProviders(t)
-	register := func(token string) error {
+	register := func(token string, instances ...Fields) error {
 		connection := Connect(t, team.Address, clientIP)
 		connection.Token = token
-		return connection.Register("orders", At("a", nil))
+		return connection.Register("orders", instances...)
 	}
-	must.Succeed(t, register(team.Token))
+	must.Succeed(t, register(team.Token, At("b", nil)))
 	must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(patient(t), "team", launcher.Password))
 	must.Succeed(t, member.Restart())
 	ageAfter := func(token string) int64 {
-		wantCode(t, "the registration", register(token), 403)
+		wantCode(t, "the registration", register(token, At("a", nil), At("b", nil)), 403)
 		time.Sleep(time.Second)
 		return ageOfLeases(t, root)
 	}

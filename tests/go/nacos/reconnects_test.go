@@ -90,7 +90,7 @@ func TestAnInstanceOutlastsTheSecondReconnectOfPython(t *testing.T) {
 	awaitInstances(t, HTTP{Address: member.NacosAddress}, "a:80")
 }
 
-func TestOnlyATakeoverPassesALimitOfRequests(t *testing.T) {
+func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
 	t.Parallel()
 	member := Start(t, 1).Member(0)
 	client := must.Return[*clientv3.Client](t)(member.Connect())
@@ -108,8 +108,11 @@ func TestOnlyATakeoverPassesALimitOfRequests(t *testing.T) {
 	must.Succeed(t, member.Restart())
 	connection := Connect(t, member.NacosAddress, clientIP)
 	must.Succeed(t, registerAll(connection, "a"))
+	for range 10 {
+		must.Succeed(t, connection.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil))
+	}
 	if refused := refusalsOfLimit(member); refused != 0 {
-		t.Errorf("the limit has refused %v takeovers", refused)
+		t.Errorf("the limit has refused %v calls", refused)
 	}
 	must.Happen(t, "a change counts", func() bool {
 		_ = connection.Register("s0", At("a", Fields{"at": time.Now().String()}))
