@@ -25,6 +25,7 @@ namespace server::nacos {
 namespace {
 
 constexpr int64_t kBeatTimeMaxMs = int64_t{24} * 3600 * 1000;
+constexpr int64_t kFirstBeatOfNodeMs = 10'000;
 constexpr int64_t kFirstBeatSlackMs = 2000;
 
 std::chrono::seconds TtlOf(int64_t ms) {
@@ -147,6 +148,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       return absl::NotFoundError("no matched ip found");
     const Instance& wanted = is_known && kind_ != BeatKind::kRegister ? *stored : instance_;
     ASSIGN_OR_RETURN(times_, BeatTimes::Of(wanted.metadata));
+    const int64_t first_beat_ms = std::max(times_.interval_ms, kFirstBeatOfNodeMs);
     if (follows_overlay_ && !overlay_.metadata.empty()) {
       Instance listed = wanted;
       overlay_.ApplyTo(&listed);
@@ -160,9 +162,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       ASSIGN_OR_RETURN(const std::string newest, NewestCluster());
       beat.is_new = !newest.empty() && newest != instance_.cluster;
     }
-    // The first beat comes after the default interval, and then moves the keys to shorter leases.
-    const int64_t least_ms =
-        !is_known && kind_ == BeatKind::kRegister ? BeatTimes().interval_ms + kFirstBeatSlackMs : 0;
+    // The first beat tells the client the interval, and moves the keys to shorter leases.
+    const int64_t least_ms = kind_ == BeatKind::kRegister ? first_beat_ms + kFirstBeatSlackMs : 0;
     beat.ttl = TtlOf(std::max(times_.delete_ms, least_ms));
     healthy.ttl = TtlOf(std::max(times_.unhealthy_ms, least_ms));
     healthy.is_wanted = wanted.healthy || kind_ != BeatKind::kRegister;

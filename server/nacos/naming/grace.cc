@@ -25,7 +25,8 @@ constexpr base::Duration kGraceMax = std::chrono::minutes(30);
 // A start ends the member's tickets, and may have hidden any other change. A new user may replace
 // one of the same name.
 bool MayHaveEndedTokens(const store::AuthView* before, const store::AuthView& now) {
-  if (before == nullptr || !before->enabled || before->token_key != now.token_key) return true;
+  if (before == nullptr || !before->enabled) return true;
+  if (!before->token_key.empty() && before->token_key != now.token_key) return true;
   return before->revision != now.revision && std::ranges::any_of(now.users, [&](const auto& one) {
            return one.second->since > before->revision;
          });

@@ -81,20 +81,22 @@ void Override(const HttpRequest& request, const Instance& given, bool resets, Ov
 }
 
 // An editor sends the provider's entries back, and these must follow its next registration.
-void DropEntries(const Metadata& of_provider, Metadata* given) {
-  std::erase_if(*given, [&](const auto& entry) {
+Metadata Without(const Metadata& of_provider, Metadata given) {
+  std::erase_if(given, [&](const auto& entry) {
     const auto own = of_provider.find(entry.first);
     return own != of_provider.end() && own->second == entry.second;
   });
+  return given;
 }
 
-Metadata OfOperator(Metadata given, const Place& place, const Overlay& old) {
+Metadata OfOperator(const Metadata& given, const Place& place, const Overlay& old) {
+  Metadata changes;
   for (const Host& host : place.hosts) {
     Metadata own = host.Decode().metadata;
     for (const auto& [name, value] : old.metadata) own.erase(name);
-    DropEntries(own, &given);
+    changes.merge(Without(own, given));
   }
-  return given;
+  return changes;
 }
 
 // As released, this also changes the instance itself, but not its provider's metadata. The overlay
@@ -108,8 +110,8 @@ absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& servi
   Override(request, instance, /*resets=*/false, &overlay);
   if (has_overlays && !request["metadata"].empty()) {
     ASSIGN_OR_RETURN(Metadata own, MetadataOf(json["metadata"]));
-    overlay.metadata = std::exchange(instance.metadata, std::move(own));
-    DropEntries(instance.metadata, &overlay.metadata);
+    overlay.metadata = Without(own, instance.metadata);
+    instance.metadata = std::move(own);
   }
   keys->persistent = instance.Encode(service);
   const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();

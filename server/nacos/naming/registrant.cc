@@ -80,17 +80,20 @@ const Client& Registrant::ClientOfWrite() {
   return queue_.current()->is_repair ? *client_ : *queue_.current()->registration.client;
 }
 
-bool Registrant::IsOnEarlierLease(const std::string& key) const {
-  return !EarlierKeysOf(*parts_.state, key, lease_).empty();
+std::vector<std::string> Registrant::EndangeredKeys() {
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : queue_.current()->registration.values) {
+    if (!permitted_.contains(key) && !EarlierKeysOf(*parts_.state, key, lease_).empty())
+      keys.push_back(key);
+  }
+  return keys;
 }
 
 Room Registrant::RoomOfWrite() {
-  const Registration& registration = queue_.current()->registration;
-  const auto held = held_.find(registration.prefix);
-  const bool takes_over = (held == held_.end() || held->second.values.empty()) &&
-                          std::ranges::any_of(registration.values, [this](const auto& one) {
-                            return IsOnEarlierLease(one.first);
-                          });
+  const auto held = held_.find(queue_.current()->registration.prefix);
+  const bool takes_over = !has_been_denied_ &&
+                          (held == held_.end() || held->second.values.empty()) &&
+                          !EndangeredKeys().empty();
   return takes_over ? Room::kUncounted : Room::kWithMargin;
 }
 
@@ -186,6 +189,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
 
 void Registrant::OnFailure(const absl::Status& failure) {
   if (IsRefusal(failure) || absl::IsInvalidArgument(failure)) {
+    has_been_denied_ |= !IsRefusalOfToken(failure) && RoomOfWrite() == Room::kUncounted;
     // The token may have ended. On its next connection the client registers all with a new one.
     if (!queue_.current()->registration.done)
       session_->OnEnd(absl::UnavailableError(failure.message()));
@@ -197,10 +201,7 @@ void Registrant::OnFailure(const absl::Status& failure) {
 }
 
 void Registrant::CheckRights() {
-  std::vector<std::string> keys;
-  for (const auto& [key, value] : queue_.current()->registration.values) {
-    if (!permitted_.contains(key) && IsOnEarlierLease(key)) keys.push_back(key);
-  }
+  const std::vector<std::string> keys = EndangeredKeys();
   if (keys.empty()) return OnRightsChecked(keys);
   ClientOfWrite().Call<etcdserverpb::TxnResponse>(
       kTxnMethod, CheckOfWriteRights(keys),

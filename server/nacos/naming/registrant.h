@@ -91,9 +91,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys);
   void OnFailure(const absl::Status& failure);
   const Client& ClientOfWrite();
+  // Its keys that only other leases have, unless the member already renews those.
+  std::vector<std::string> EndangeredKeys();
   Room RoomOfWrite();
 
-  bool IsOnEarlierLease(const std::string& key) const;
   // True if the end of the attempt will look at this key again.
   bool Defers(const std::string& key);
   void SetLease(int64_t lease);
@@ -110,6 +111,8 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   base::TimePoint renew_at_;
   // Keys that have no room and that other leases have, and that the client may write.
   std::set<std::string> permitted_;
+  // A right or a schema has refused a takeover. The client must not repeat that without a limit.
+  bool has_been_denied_ = false;
   // When it has connected, or has last needed a key of an earlier lease.
   base::TimePoint came_back_at_;
   WriteQueue queue_;

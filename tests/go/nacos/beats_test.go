@@ -164,15 +164,17 @@ func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
 	afterABeat("[5000 500 400]")
 }
 
-// Java's client 1.4 and Node's send it after the default interval.
+// Node's client sends it after 10 s, whatever the interval is.
 func TestShortTimesBeginWithTheFirstBeat(t *testing.T) {
-	web, client := startOne(t, "--election-timeout=1000")
-	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.interval=1000,preserved.heart.beat.timeout=4000,preserved.ip.delete.timeout=5000"))
-	if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[7 7]" {
-		t.Errorf("the first TTLs are %s", ttls)
+	web, client := startOne(t)
+	for range 2 {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.interval=1000,preserved.heart.beat.timeout=9000,preserved.ip.delete.timeout=10000"))
+		if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[12 12]" {
+			t.Errorf("the first TTLs are %s", ttls)
+		}
 	}
 	wantBeat(t, web, "a", "", 10200)
-	if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[5 4]" {
+	if ttls := fmt.Sprint(grantedTTLs(t, client)); ttls != "[10 9]" {
 		t.Errorf("after a beat they are %s", ttls)
 	}
 }
@@ -200,12 +202,19 @@ func TestASilentInstanceHidesOnlyAnOlderPersistentOne(t *testing.T) {
 func TestAnEditFreezesOnlyTheMetadataThatItChanges(t *testing.T) {
 	web, _ := startOne(t)
 	provider := Connect(t, web.Address, clientIP)
-	must.Succeed(t, provider.Register("orders", At("a", Fields{"release": "1", "zone": "x"})))
+	register := func(release string) {
+		var batch []Fields
+		for _, zone := range []string{"x", "y"} {
+			batch = append(batch, At("a", Fields{"release": release, "zone": zone}))
+		}
+		must.Succeed(t, provider.Register("orders", batch...))
+	}
+	register("1")
 	for range 2 {
 		must.Succeed(t, changeByHTTP(web, "PUT", "a", "metadata=release=1,zone=y"))
 	}
-	must.Succeed(t, provider.Register("orders", At("a", Fields{"release": "2", "zone": "x"})))
-	if metadata := fmt.Sprint(listed(t, web).Hosts[0].Metadata); metadata != "map[release:2 zone:y]" {
-		t.Error(metadata)
+	register("2")
+	if hosts := listed(t, web).Hosts; len(hosts) != 2 || fmt.Sprint(hosts[0].Metadata, hosts[1].Metadata) != "map[release:2 zone:y] map[release:2 zone:y]" {
+		t.Error(hosts)
 	}
 }

@@ -125,6 +125,28 @@ func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
 	})
 }
 
+func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
+	t.Parallel()
+	cluster, root := startWithRights(t, 1)
+	member := cluster.Member(0)
+	connect := func(user string) *GRPC {
+		connection := Connect(t, member.NacosAddress, clientIP)
+		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
+		return connection
+	}
+	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
+	must.Return[*clientv3.AuthDisableResponse](t)(root.AuthDisable(patient(t)))
+	setLimit(t, root, "--requests=1")
+	must.Return[*clientv3.AuthEnableResponse](t)(root.AuthEnable(patient(t)))
+	stranger := connect("team")
+	must.Happen(t, "the limit refuses", func() bool {
+		if stranger.Register("orders", At("a", nil)) == nil {
+			t.Fatal("the stranger has registered")
+		}
+		return refusalsOfLimit(member) > 0
+	})
+}
+
 func refusalsOfLimit(member *launcher.Member) float64 {
 	// The metric appears with the first refusal.
 	refusals, _ := member.Metric(`datum_limit_refusals_total{limit="few"}`)
