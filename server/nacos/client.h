@@ -63,6 +63,8 @@ struct Backend {
   // --max-request-bytes.
   size_t request_bytes_max = 0;
   std::function<bool()> auth_enabled;
+  // AuthView::revision.
+  std::function<uint64_t()> auth_revision;
   // Unavailable while clients had better go to another member.
   std::function<absl::Status()> check_serving;
   // Decodes a large request away from the event loop. `connection` is Call::peer.

@@ -117,8 +117,14 @@ void Session::Hear(int64_t push) {
 
 void Session::NoteFailure(const absl::Status& failure) {
   // An older session has instances that the client could not register again with this token.
-  if (IsRefusalOfToken(failure) && clock_->Now() < opened_at_ + kSessionStart)
-    must_start_again_ = true;
+  if (clock_->Now() >= opened_at_ + kSessionStart) return;
+  if (IsRefusalOfToken(failure)) has_lacked_token_ = true;
+  if (absl::IsPermissionDenied(failure)) has_lacked_right_ = true;
+}
+
+bool Session::MustStartAgain(uint64_t auth_revision) const {
+  return (has_lacked_token_ || (has_lacked_right_ && auth_revision != auth_revision_)) &&
+         clock_->Now() >= opened_at_ + kSessionStart;
 }
 
 int64_t Session::Push(const char* type, JsonObject* json) {
@@ -202,6 +208,7 @@ void Sessions::Await(const Client& client, Found found) {
 }
 
 void Sessions::Add(Connection connection, const std::shared_ptr<Session>& session) {
+  session->auth_revision_ = backend_.auth_revision();
   std::vector<Found> waited;
   {
     const std::lock_guard lock(mutex_);
@@ -227,6 +234,7 @@ void Sessions::Remove(Connection connection, const std::shared_ptr<Session>& ses
 }
 
 void Sessions::Check(const absl::Status& serving) {
+  const uint64_t auth_revision = serving.ok() ? backend_.auth_revision() : 0;
   std::vector<Found> overdue;
   {
     const std::lock_guard lock(mutex_);
@@ -238,9 +246,9 @@ void Sessions::Check(const absl::Status& serving) {
     for (const auto& [connection, session] : sessions_) {
       if (!serving.ok()) {
         session->OnEnd(serving);
-      } else if (session->must_start_again_ &&
-                 backend_.clock->Now() >= session->opened_at() + kSessionStart) {
-        session->OnEnd(absl::UnavailableError("datum: connect again with a valid token"));
+      } else if (session->MustStartAgain(auth_revision)) {
+        session->OnEnd(
+            absl::UnavailableError("datum: connect again, and repeat the refused calls"));
       } else {
         session->RepeatPushes();
       }

@@ -48,7 +48,8 @@ class Session final : public Listener {
   void Hear(int64_t push = 0);
 
   // Go's client repeats its registrations and subscriptions once on each connection. So a session
-  // ends soon if its token was refused at its start.
+  // ends soon if its token was refused at its start. If a right was missing then, it ends once
+  // rights have changed.
   void NoteFailure(const absl::Status& failure);
 
   base::TimePoint opened_at() const { return opened_at_; }
@@ -70,6 +71,7 @@ class Session final : public Listener {
     size_t repeats = 0;
   };
 
+  bool MustStartAgain(uint64_t auth_revision) const;
   void PushConfig(const Interest& changed);
   int64_t Push(const char* type, JsonObject* json);
   // Requires: mutex_ is held.
@@ -81,7 +83,10 @@ class Session final : public Listener {
   const base::TimePoint opened_at_ = clock_->Now();
   std::atomic<base::TimePoint> heard_at_ = opened_at_;
   std::atomic<bool> was_dismissed_ = false;
-  std::atomic<bool> must_start_again_ = false;
+  // At its start.
+  std::atomic<bool> has_lacked_token_ = false;
+  std::atomic<bool> has_lacked_right_ = false;
+  uint64_t auth_revision_ = 0;
   std::atomic<bool> is_closed_ = false;
   std::atomic<bool> has_service_pushes_ = false;
   std::mutex mutex_;

@@ -16,9 +16,11 @@ namespace {
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
 // One delete of a prefix makes all connections repair at once.
 constexpr size_t kRepairBytesMax = 4 << 20;
-constexpr size_t kLeftBytes = 48;
+constexpr size_t kNotedPrefixBytes = 48;
 // A delete of keys on this lease only checks the right. The server grants positive ids.
 constexpr int64_t kNoSuchLease = std::numeric_limits<int64_t>::min();
+
+size_t HashOf(const std::string& prefix) { return std::hash<std::string>()(prefix); }
 
 }  // namespace
 
@@ -90,10 +92,10 @@ std::vector<std::string> Registrant::EndangeredKeys() {
 }
 
 Room Registrant::RoomOfWrite() {
-  const auto held = held_.find(queue_.current()->registration.prefix);
-  const bool takes_over = !has_been_denied_ &&
-                          (held == held_.end() || held->second.values.empty()) &&
-                          !EndangeredKeys().empty();
+  const std::string& prefix = queue_.current()->registration.prefix;
+  const auto held = held_.find(prefix);
+  const bool takes_over = (held == held_.end() || held->second.values.empty()) &&
+                          !denied_.contains(HashOf(prefix)) && !EndangeredKeys().empty();
   return takes_over ? Room::kUncounted : Room::kWithMargin;
 }
 
@@ -123,7 +125,7 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
   // Later, the lease of an earlier connection has ended, and the key is another client's.
   const bool may_have_left_key = held_.at(registration.prefix).values.empty() &&
                                  !registration.left_key.empty() &&
-                                 !left_.contains(std::hash<std::string>()(registration.prefix)) &&
+                                 !left_.contains(HashOf(registration.prefix)) &&
                                  parts_.gate->Now() < came_back_at_ + kSessionTtl;
   if (!may_have_left_key) return plan;
   const std::string& key = registration.left_key;
@@ -167,9 +169,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
   if (outcome.ok()) {
     client_ = ClientOfWrite().shared_from_this();
     if (HasTakenOver(*parts_.state, plan)) stays_until_ = parts_.gate->Now() + kSpareTime;
-    if (plan.values.empty() && !queue_.current()->is_repair && left_.size() < kBatchMax &&
-        left_.insert(std::hash<std::string>()(prefix)).second)
-      bytes_ += kLeftBytes;
+    if (plan.values.empty() && !queue_.current()->is_repair) Note(prefix, &left_);
     for (const std::string& key : plan.touched) held.doubtful.erase(key);
     for (const auto& [key, value] : plan.values) held.doubtful.erase(key);
     // Somebody may have deleted them before they had an owner here.
@@ -189,7 +189,7 @@ void Registrant::OnWritten(const absl::Status& outcome) {
 
 void Registrant::OnFailure(const absl::Status& failure) {
   if (IsRefusal(failure) || absl::IsInvalidArgument(failure)) {
-    has_been_denied_ |= !IsRefusalOfToken(failure) && RoomOfWrite() == Room::kUncounted;
+    if (!IsRefusalOfToken(failure)) Note(queue_.current()->registration.prefix, &denied_);
     // The token may have ended. On its next connection the client registers all with a new one.
     if (!queue_.current()->registration.done)
       session_->OnEnd(absl::UnavailableError(failure.message()));
@@ -231,6 +231,11 @@ void Registrant::AddEarlierKeys(KeysByLease* needed) {
            !AddNeededKeys(*parts_.state, key, wanted.at(key), lease_, needed);
   });
   if (!permitted_.empty()) came_back_at_ = parts_.gate->Now();
+}
+
+void Registrant::Note(const std::string& prefix, SomePrefixes* prefixes) {
+  if (prefixes->size() < kBatchMax && prefixes->insert(HashOf(prefix)).second)
+    memory_.Set(bytes_ += kNotedPrefixBytes);
 }
 
 void Registrant::SetLease(int64_t lease) {

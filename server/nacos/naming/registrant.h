@@ -72,6 +72,9 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     size_t repair_bytes = 0;
   };
 
+  // The hashes of the first kBatchMax prefixes that were noted.
+  using SomePrefixes = std::set<size_t>;
+
   // Returns a callback for any thread, which runs `method` on the loop if this object still exists.
   template <typename Result>
   auto OnLoop(void (Registrant::*method)(const Result&));
@@ -97,6 +100,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
 
   // True if the end of the attempt will look at this key again.
   bool Defers(const std::string& key);
+  void Note(const std::string& prefix, SomePrefixes* prefixes);
   void SetLease(int64_t lease);
   void Hold(const std::string& prefix, SessionValues values);
 
@@ -111,8 +115,6 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   base::TimePoint renew_at_;
   // Keys that have no room and that other leases have, and that the client may write.
   std::set<std::string> permitted_;
-  // A right or a schema has refused a takeover. The client must not repeat that without a limit.
-  bool has_been_denied_ = false;
   // When it has connected, or has last needed a key of an earlier lease.
   base::TimePoint came_back_at_;
   WriteQueue queue_;
@@ -123,8 +125,10 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   std::set<std::string> lost_;
   base::TimePoint lost_at_;
   base::TimePoint stays_until_ = base::TimePoint::min();
-  // Hashes of the first prefixes that it has left. There, `left_key` is another client's.
-  std::set<size_t> left_;
+  // Where it has deregistered. There, `left_key` is another client's.
+  SomePrefixes left_;
+  // Where a right or a schema has refused a write. The client must not repeat that without a limit.
+  SomePrefixes denied_;
   size_t bytes_ = 0;
   rpc::MemoryClaim memory_;
 };

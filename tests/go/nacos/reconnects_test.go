@@ -33,21 +33,21 @@ func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
 	wantCode(t, "the query of a client that sends no health checks", python.Call("ServiceQueryRequest", ofClient, nil), 301)
 }
 
-func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {
+func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.T) {
 	t.Parallel()
-	cluster, _ := startWithRights(t, 1)
+	cluster, root := startWithRights(t, 1)
 	team := must.Return[HTTP](t)(HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password))
 	connect := func(token string) *GRPC {
 		client := Connect(t, team.Address, clientIP)
 		client.Token = token
 		return client
 	}
-	withoutRight := connect(team.Token)
+	bystander, withoutRight := connect(team.Token), connect(team.Token)
 	wantCode(t, "register", withoutRight.Register("orders", At("a", nil)), 403)
 	provider, consumer := connect("old"), connect("old")
 	wantCode(t, "register", provider.Register("orders", At("a", nil)), 403)
 	wantCode(t, "subscribe", consumer.Call("SubscribeServiceRequest", Fields{"serviceName": "orders", "subscribe": true}, nil), 403)
-	for name, client := range map[string]*GRPC{"provider": provider, "consumer": consumer} {
+	awaitEnd := func(name string, client *GRPC) {
 		select {
 		case push, isOpen := <-client.Pushes:
 			if isOpen {
@@ -57,7 +57,12 @@ func TestAClientThatStartsWithAnOldTokenMustReconnect(t *testing.T) {
 			t.Fatalf("the stream of the %s stays open", name)
 		}
 	}
+	awaitEnd("provider", provider)
+	awaitEnd("consumer", consumer)
 	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
+	must.Return[*clientv3.AuthUserGrantRoleResponse](t)(root.UserGrantRole(patient(t), "team", "root"))
+	awaitEnd("client that has got its right", withoutRight)
+	must.Succeed(t, bystander.Call("HealthCheckRequest", Fields{}, nil))
 }
 
 func TestAMemberWarnsOfClientsThatShareAConnection(t *testing.T) {
@@ -95,19 +100,11 @@ func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
 	member := Start(t, 1).Member(0)
 	client := must.Return[*clientv3.Client](t)(member.Connect())
 	defer client.Close()
-	registerAll := func(connection *GRPC, ip string) error {
-		for service := range 200 {
-			if err := connection.Register(fmt.Sprint("s", service), At(ip, nil)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	must.Succeed(t, registerAll(Connect(t, member.NacosAddress, clientIP), "a"))
+	must.Succeed(t, registerInMany(Connect(t, member.NacosAddress, clientIP)))
 	setLimit(t, client, "--requests=1")
 	must.Succeed(t, member.Restart())
 	connection := Connect(t, member.NacosAddress, clientIP)
-	must.Succeed(t, registerAll(connection, "a"))
+	must.Succeed(t, registerInMany(connection))
 	for range 10 {
 		must.Succeed(t, connection.Call("SubscribeServiceRequest", orders(Fields{"subscribe": true}), nil))
 	}
@@ -134,7 +131,13 @@ func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
 		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
 		return connection
 	}
-	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
+	const permitted = "/nacos/service/public/DEFAULT_GROUP/s"
+	_, err := root.RoleGrantPermission(patient(t), "team", permitted, clientv3.GetPrefixRangeEnd(permitted), clientv3.PermissionType(clientv3.PermReadWrite))
+	must.Succeed(t, err)
+	earlier := connect("root")
+	must.Succeed(t, earlier.Register("orders", At("a", nil)))
+	must.Succeed(t, registerInMany(earlier))
+	must.Succeed(t, member.Restart())
 	must.Return[*clientv3.AuthDisableResponse](t)(root.AuthDisable(patient(t)))
 	setLimit(t, root, "--requests=1")
 	must.Return[*clientv3.AuthEnableResponse](t)(root.AuthEnable(patient(t)))
@@ -145,6 +148,21 @@ func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
 		}
 		return refusalsOfLimit(member) > 0
 	})
+	refused := refusalsOfLimit(member)
+	must.Succeed(t, stranger.Register("s0", At("a", nil)))
+	must.Succeed(t, stranger.Register("s1", At("a", nil)))
+	if refusalsOfLimit(member) != refused {
+		t.Error("its other takeovers count too")
+	}
+}
+
+func registerInMany(connection *GRPC) error {
+	for service := range 200 {
+		if err := connection.Register(fmt.Sprint("s", service), At("a", nil)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func refusalsOfLimit(member *launcher.Member) float64 {
