@@ -22,6 +22,10 @@
 #include "rpc/typed.h"
 #include "server/nacos/tickets.h"
 
+namespace store {
+struct AuthView;
+}  // namespace store
+
 namespace server::nacos {
 
 inline constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
@@ -63,8 +67,7 @@ struct Backend {
   // --max-request-bytes.
   size_t request_bytes_max = 0;
   std::function<bool()> auth_enabled;
-  // AuthView::revision.
-  std::function<uint64_t()> auth_revision;
+  std::function<std::shared_ptr<const store::AuthView>()> rights;
   // Unavailable while clients had better go to another member.
   std::function<absl::Status()> check_serving;
   // Decodes a large request away from the event loop. `connection` is Call::peer.

@@ -39,7 +39,7 @@ Face::Face(const Parts& parts)
                .passwords = &passwords_,
                .request_bytes_max = gate_->options().max_request_bytes,
                .auth_enabled = [this] { return state_->auth_enabled(); },
-               .auth_revision = [this] { return state_->auth()->revision; },
+               .rights = [this] { return state_->auth(); },
                .check_serving = [this] { return CheckServing(); },
                .run_long = parts.run_long,
                .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); },

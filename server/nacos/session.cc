@@ -2,6 +2,7 @@
 
 #include "server/nacos/session.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <utility>
@@ -23,6 +24,8 @@ constexpr size_t kUnreadBytesMax = 8 << 20;
 // Later messages only acknowledge pushes.
 constexpr size_t kSetupBytesMax = 32 << 10;
 constexpr size_t kUnansweredBytes = 256;
+constexpr size_t kMissingRightsMax = 1000;
+constexpr size_t kMissingRightBytes = 1024;
 // Counted from the first push.
 constexpr std::array<base::Duration, 3> kRepeatAfter = {
     std::chrono::milliseconds(500), std::chrono::seconds(2), std::chrono::seconds(6)};
@@ -115,16 +118,41 @@ void Session::Hear(int64_t push) {
   TakeUnacknowledged(push);
 }
 
-void Session::NoteFailure(const absl::Status& failure) {
-  // An older session has instances that the client could not register again with this token.
-  if (clock_->Now() >= opened_at_ + kSessionStart) return;
-  if (IsRefusalOfToken(failure)) has_lacked_token_ = true;
-  if (absl::IsPermissionDenied(failure)) has_lacked_right_ = true;
+void Session::NoteFailure(const Client& client, const absl::Status& failure,
+                          const std::string& prefix, Right right) {
+  // An older session has instances that the client could not register again.
+  if (!IsRefusal(failure) || clock_->Now() >= opened_at_ + kSessionStart) return;
+  if (IsRefusalOfToken(failure)) {
+    must_start_again_ = true;
+    return;
+  }
+  const auto note =
+      [=, self = shared_from_this()](const absl::StatusOr<datum::nacos::ListenResponse>& known) {
+        if (!known.ok()) return;
+        const std::lock_guard lock(self->mutex_);
+        if (self->missing_rights_.size() == kMissingRightsMax) return;
+        self->missing_rights_.emplace(known->user(), prefix, right);
+        self->missing_rights_memory_.Set(kMissingRightBytes * self->missing_rights_.size());
+        self->missing_at_ = 0;
+      };
+  // A listen without keys only tells the user.
+  client.Call<datum::nacos::ListenResponse>(kListenMethod, datum::nacos::ListenRequest(), note,
+                                            Room::kUncounted);
 }
 
-bool Session::MustStartAgain(uint64_t auth_revision) const {
-  return (has_lacked_token_ || (has_lacked_right_ && auth_revision != auth_revision_)) &&
-         clock_->Now() >= opened_at_ + kSessionStart;
+bool Session::MustStartAgain(const store::AuthView& rights) {
+  if (clock_->Now() < opened_at_ + kSessionStart) return false;
+  if (must_start_again_) return true;
+  const std::lock_guard lock(mutex_);
+  const auto has_come = [&](const auto& missing) {
+    const auto& [user, prefix, right] = missing;
+    const store::Access access(rights, {.user = user});
+    const std::string end = EndOfTopic(prefix);
+    return (right == Right::kRead ? access.CheckRead(prefix, end) : access.CheckWrite(prefix, end))
+        .ok();
+  };
+  return std::exchange(missing_at_, rights.revision) != rights.revision &&
+         std::ranges::any_of(missing_rights_, has_come);
 }
 
 int64_t Session::Push(const char* type, JsonObject* json) {
@@ -208,7 +236,6 @@ void Sessions::Await(const Client& client, Found found) {
 }
 
 void Sessions::Add(Connection connection, const std::shared_ptr<Session>& session) {
-  session->auth_revision_ = backend_.auth_revision();
   std::vector<Found> waited;
   {
     const std::lock_guard lock(mutex_);
@@ -234,7 +261,7 @@ void Sessions::Remove(Connection connection, const std::shared_ptr<Session>& ses
 }
 
 void Sessions::Check(const absl::Status& serving) {
-  const uint64_t auth_revision = serving.ok() ? backend_.auth_revision() : 0;
+  const auto rights = serving.ok() ? backend_.rights() : nullptr;
   std::vector<Found> overdue;
   {
     const std::lock_guard lock(mutex_);
@@ -246,7 +273,7 @@ void Sessions::Check(const absl::Status& serving) {
     for (const auto& [connection, session] : sessions_) {
       if (!serving.ok()) {
         session->OnEnd(serving);
-      } else if (session->MustStartAgain(auth_revision)) {
+      } else if (session->MustStartAgain(*rights)) {
         session->OnEnd(
             absl::UnavailableError("datum: connect again, and repeat the refused calls"));
       } else {

@@ -14,6 +14,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "rpc/handler.h"
@@ -25,7 +26,7 @@ namespace server::nacos {
 // An encoded Payload.
 std::string PayloadOf(const std::string& type, std::string json);
 
-class Session final : public Listener {
+class Session final : public Listener, public std::enable_shared_from_this<Session> {
  public:
   Session(Identity identity, std::shared_ptr<rpc::Stream> stream, const base::Clock* clock)
       : Listener(std::move(identity)), stream_(std::move(stream)), clock_(clock) {}
@@ -48,9 +49,11 @@ class Session final : public Listener {
   void Hear(int64_t push = 0);
 
   // Go's client repeats its registrations and subscriptions once on each connection. So a session
-  // ends soon if its token was refused at its start. If a right was missing then, it ends once
-  // rights have changed.
-  void NoteFailure(const absl::Status& failure);
+  // ends soon if its token was refused at its start. If a right to a service was missing then, it
+  // ends once its user has that right.
+  enum class Right { kRead, kWrite };
+  void NoteFailure(const Client& client, const absl::Status& failure, const std::string& prefix,
+                   Right right);
 
   base::TimePoint opened_at() const { return opened_at_; }
   base::TimePoint heard_at() const { return heard_at_; }
@@ -71,7 +74,7 @@ class Session final : public Listener {
     size_t repeats = 0;
   };
 
-  bool MustStartAgain(uint64_t auth_revision) const;
+  bool MustStartAgain(const store::AuthView& rights);
   void PushConfig(const Interest& changed);
   int64_t Push(const char* type, JsonObject* json);
   // Requires: mutex_ is held.
@@ -83,10 +86,7 @@ class Session final : public Listener {
   const base::TimePoint opened_at_ = clock_->Now();
   std::atomic<base::TimePoint> heard_at_ = opened_at_;
   std::atomic<bool> was_dismissed_ = false;
-  // At its start.
-  std::atomic<bool> has_lacked_token_ = false;
-  std::atomic<bool> has_lacked_right_ = false;
-  uint64_t auth_revision_ = 0;
+  std::atomic<bool> must_start_again_ = false;
   std::atomic<bool> is_closed_ = false;
   std::atomic<bool> has_service_pushes_ = false;
   std::mutex mutex_;
@@ -94,6 +94,11 @@ class Session final : public Listener {
   std::map<std::pair<std::string, bool>, Unanswered> unanswered_;
   rpc::MemoryClaim unanswered_memory_{stream_->account()};
   std::set<int64_t> unacknowledged_;
+  // Each has a user and a prefix.
+  std::set<std::tuple<std::string, std::string, Right>> missing_rights_;
+  rpc::MemoryClaim missing_rights_memory_{stream_->account()};
+  // They were still missing at this AuthView::revision.
+  uint64_t missing_at_ = 0;
 };
 
 class Sessions {

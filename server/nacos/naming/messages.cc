@@ -87,10 +87,9 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     };
     if (type == "registerInstance") {
       RegisterPersistent(request->client(), service, instance, AnswerWithType(request));
-    } else if (one["clusterName"].text.empty()) {
-      naming->cache.FindInClusters(request->client(), service, instance, deregister);
     } else {
-      deregister(std::vector{instance});
+      naming->cache.FindInClusters(request->client(), service, instance,
+                                   !one["clusterName"].text.empty(), deregister);
     }
     return absl::OkStatus();
   } else if (type == "registerInstance") {
@@ -99,17 +98,18 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     registration.left_key = named->Key(service) + kSessionSuffix;
   }
   registration.client = request->client().shared_from_this();
-  routes->AwaitSession(request,
-                       [naming, service, registration = std::move(registration)](
-                           const Message& asked, const std::shared_ptr<Session>& session) mutable {
-                         registration.done = [=](const absl::Status& status) {
-                           session->NoteFailure(status);
-                           if (naming->grace.Excuses(asked->client(), status))
-                             RenewEarlierLeases(naming->grace, *asked, service);
-                           AnswerWithType(asked)(status);
-                         };
-                         naming->registrar.Change(session, std::move(registration));
-                       });
+  routes->AwaitSession(
+      request, [naming, service, registration = std::move(registration)](
+                   const Message& asked, const std::shared_ptr<Session>& session) mutable {
+        registration.done = [=](const absl::Status& status) {
+          if (!status.ok())
+            session->NoteFailure(asked->client(), status, service.Prefix(), Session::Right::kWrite);
+          if (naming->grace.Excuses(asked->client(), status))
+            RenewEarlierLeases(naming->grace, *asked, service);
+          AnswerWithType(asked)(status);
+        };
+        naming->registrar.Change(session, std::move(registration));
+      });
   return absl::OkStatus();
 }
 
@@ -121,15 +121,17 @@ void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Ses
   InstanceFilter filter = {
       (*request)["cluster"] + (*request)["clusters"],
       wish == Subscriptions::Wish::kQuery && FlagOf((*request)["healthyOnly"], false)};
-  naming->subscriptions.Serve(request->client(), session, *service, std::move(filter), wish,
-                              [request, session, wish](const absl::StatusOr<std::string>& info) {
-                                if (wish == Subscriptions::Wish::kSubscribe)
-                                  session->NoteFailure(info.status());
-                                if (!info.ok()) return request->AnswerRepeatable(info.status());
-                                JsonObject json;
-                                json.Raw("serviceInfo", *info);
-                                request->Answer(std::move(json));
-                              });
+  naming->subscriptions.Serve(
+      request->client(), session, *service, std::move(filter), wish,
+      [request, session, wish,
+       prefix = service->Prefix()](const absl::StatusOr<std::string>& info) {
+        if (wish == Subscriptions::Wish::kSubscribe)
+          session->NoteFailure(request->client(), info.status(), prefix, Session::Right::kRead);
+        if (!info.ok()) return request->AnswerRepeatable(info.status());
+        JsonObject json;
+        json.Raw("serviceInfo", *info);
+        request->Answer(std::move(json));
+      });
 }
 
 void ListByMessage(const Message& request) {

@@ -95,7 +95,8 @@ Room Registrant::RoomOfWrite() {
   const std::string& prefix = queue_.current()->registration.prefix;
   const auto held = held_.find(prefix);
   const bool takes_over = (held == held_.end() || held->second.values.empty()) &&
-                          !denied_.contains(HashOf(prefix)) && !EndangeredKeys().empty();
+                          denied_.size() < kBatchMax && !denied_.contains(HashOf(prefix)) &&
+                          !EndangeredKeys().empty();
   return takes_over ? Room::kUncounted : Room::kWithMargin;
 }
 

@@ -103,11 +103,15 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
 }
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
+                                  bool names_cluster,
                                   const Client::Done<std::vector<Instance>>& done) {
-  Read(client, id, [named, done](const absl::StatusOr<ServiceRef>& service) {
+  if (names_cluster && named.cluster != "DEFAULT") return done(std::vector{named});
+  Read(client, id, [=](const absl::StatusOr<ServiceRef>& service) {
     // The user may have only the right to write.
     if (!service.ok())
       return IsRefusal(service.status()) ? done(std::vector{named}) : done(service.status());
+    if (names_cluster && (*service)->Find(named.Address()) != nullptr)
+      return done(std::vector{named});
     std::vector<Instance> found;
     for (const Place* place : (*service)->FindInClusters(named)) {
       if (found.size() < kBatchMax)

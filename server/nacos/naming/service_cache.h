@@ -41,10 +41,10 @@ class ServiceCache {
   absl::StatusOr<ServiceRef> Get(const std::string& prefix);
   // PermitRead, and then Get.
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done);
-  // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
-  // in each cluster that has its address, or else as it is.
+  // Nacos finds an instance by its address alone, so clients leave the cluster out, or fill in
+  // DEFAULT. Then this gives `named` in each cluster that has its address, and otherwise as it is.
   void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
-                      const Client::Done<std::vector<Instance>>& done);
+                      bool names_cluster, const Client::Done<std::vector<Instance>>& done);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 

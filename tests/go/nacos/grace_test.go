@@ -13,13 +13,17 @@ import (
 	"datum.dev/tests/must"
 )
 
+func grantServices(t *testing.T, root *clientv3.Client, prefix string) {
+	prefix = "/nacos/service/" + prefix
+	_, err := root.RoleGrantPermission(patient(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), clientv3.PermissionType(clientv3.PermReadWrite))
+	must.Succeed(t, err)
+}
+
 // startProviders gives the user "team" the right to all services, and logs that user in.
 func startProviders(t *testing.T, flags ...string) (*launcher.Member, *clientv3.Client, HTTP) {
 	t.Parallel()
 	cluster, root := startWithRights(t, 1, flags...)
-	const services = "/nacos/service/"
-	_, err := root.RoleGrantPermission(patient(t), "team", services, clientv3.GetPrefixRangeEnd(services), clientv3.PermissionType(clientv3.PermReadWrite))
-	must.Succeed(t, err)
+	grantServices(t, root, "")
 	member := cluster.Member(0)
 	return member, root, must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn("team", launcher.Password))
 }

@@ -43,6 +43,7 @@ func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.
 		return client
 	}
 	bystander, withoutRight := connect(team.Token), connect(team.Token)
+	wantCode(t, "register", bystander.Register("other", At("a", nil)), 403)
 	wantCode(t, "register", withoutRight.Register("orders", At("a", nil)), 403)
 	provider, consumer := connect("old"), connect("old")
 	wantCode(t, "register", provider.Register("orders", At("a", nil)), 403)
@@ -60,7 +61,7 @@ func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.
 	awaitEnd("provider", provider)
 	awaitEnd("consumer", consumer)
 	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
-	must.Return[*clientv3.AuthUserGrantRoleResponse](t)(root.UserGrantRole(patient(t), "team", "root"))
+	grantServices(t, root, "public/DEFAULT_GROUP/orders/")
 	awaitEnd("client that has got its right", withoutRight)
 	must.Succeed(t, bystander.Call("HealthCheckRequest", Fields{}, nil))
 }
@@ -131,9 +132,7 @@ func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
 		connection.Token = must.Return[HTTP](t)(HTTP{Address: member.NacosAddress}.LogIn(user, launcher.Password)).Token
 		return connection
 	}
-	const permitted = "/nacos/service/public/DEFAULT_GROUP/s"
-	_, err := root.RoleGrantPermission(patient(t), "team", permitted, clientv3.GetPrefixRangeEnd(permitted), clientv3.PermissionType(clientv3.PermReadWrite))
-	must.Succeed(t, err)
+	grantServices(t, root, "public/DEFAULT_GROUP/s")
 	earlier := connect("root")
 	must.Succeed(t, earlier.Register("orders", At("a", nil)))
 	must.Succeed(t, registerInMany(earlier))
