@@ -86,8 +86,8 @@ struct Backend {
 enum class Room {
   kQuota,
   kWithMargin,
-  // It also passes the limits of requests. It is for what a client repeats after a reconnect,
-  // because its earlier lease does not wait for its turn.
+  // It also passes the limits of requests. It is for the further calls of one request, and for what
+  // a client repeats after a reconnect, because its earlier lease does not wait for its turn.
   kUncounted,
 };
 

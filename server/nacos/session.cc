@@ -24,8 +24,7 @@ constexpr size_t kUnreadBytesMax = 8 << 20;
 // Later messages only acknowledge pushes.
 constexpr size_t kSetupBytesMax = 32 << 10;
 constexpr size_t kUnansweredBytes = 256;
-constexpr size_t kMissingRightsMax = 1000;
-constexpr size_t kMissingRightBytes = 1024;
+constexpr size_t kMissingRightsBytesMax = 256 << 10;
 // Counted from the first push.
 constexpr std::array<base::Duration, 3> kRepeatAfter = {
     std::chrono::milliseconds(500), std::chrono::seconds(2), std::chrono::seconds(6)};
@@ -118,26 +117,30 @@ void Session::Hear(int64_t push) {
   TakeUnacknowledged(push);
 }
 
-void Session::NoteFailure(const Client& client, const absl::Status& failure,
-                          const std::string& prefix, Right right) {
+void Session::NoteFailure(const Client& client, const absl::Status& failure, const Need& need) {
   // An older session has instances that the client could not register again.
   if (!IsRefusal(failure) || clock_->Now() >= opened_at_ + kSessionStart) return;
   if (IsRefusalOfToken(failure)) {
     must_start_again_ = true;
     return;
   }
-  const auto note =
-      [=, self = shared_from_this()](const absl::StatusOr<datum::nacos::ListenResponse>& known) {
-        if (!known.ok()) return;
-        const std::lock_guard lock(self->mutex_);
-        if (self->missing_rights_.size() == kMissingRightsMax) return;
-        self->missing_rights_.emplace(known->user(), prefix, right);
-        self->missing_rights_memory_.Set(kMissingRightBytes * self->missing_rights_.size());
-        self->missing_at_ = 0;
-      };
   // A listen without keys only tells the user.
-  client.Call<datum::nacos::ListenResponse>(kListenMethod, datum::nacos::ListenRequest(), note,
-                                            Room::kUncounted);
+  client.Call<datum::nacos::ListenResponse>(
+      kListenMethod, datum::nacos::ListenRequest(),
+      [self = shared_from_this(), need](const auto& known) {
+        if (known.ok()) self->AddMissingRight(known->user(), need);
+      },
+      Room::kUncounted);
+}
+
+void Session::AddMissingRight(const std::string& user, const Need& need) {
+  const std::lock_guard lock(mutex_);
+  if (missing_rights_bytes_ > kMissingRightsBytesMax || !missing_rights_.emplace(user, need).second)
+    return;
+  missing_rights_bytes_ +=
+      sizeof(*missing_rights_.begin()) + user.size() + need.key.size() + need.end.size();
+  missing_rights_memory_.Set(missing_rights_bytes_);
+  missing_at_ = 0;
 }
 
 bool Session::MustStartAgain(const store::AuthView& rights) {
@@ -145,10 +148,10 @@ bool Session::MustStartAgain(const store::AuthView& rights) {
   if (must_start_again_) return true;
   const std::lock_guard lock(mutex_);
   const auto has_come = [&](const auto& missing) {
-    const auto& [user, prefix, right] = missing;
+    const auto& [user, need] = missing;
     const store::Access access(rights, {.user = user});
-    const std::string end = EndOfTopic(prefix);
-    return (right == Right::kRead ? access.CheckRead(prefix, end) : access.CheckWrite(prefix, end))
+    return (need.writes ? access.CheckWrite(need.key, need.end)
+                        : access.CheckRead(need.key, need.end))
         .ok();
   };
   return std::exchange(missing_at_, rights.revision) != rights.revision &&

@@ -14,7 +14,7 @@
 #include <mutex>
 #include <set>
 #include <string>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "rpc/handler.h"
@@ -28,6 +28,15 @@ std::string PayloadOf(const std::string& type, std::string json);
 
 class Session final : public Listener, public std::enable_shared_from_this<Session> {
  public:
+  // The keys of a call.
+  struct Need {
+    std::string key;
+    std::string end;
+    bool writes = false;
+
+    auto operator<=>(const Need&) const = default;
+  };
+
   Session(Identity identity, std::shared_ptr<rpc::Stream> stream, const base::Clock* clock)
       : Listener(std::move(identity)), stream_(std::move(stream)), clock_(clock) {}
 
@@ -49,11 +58,9 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
   void Hear(int64_t push = 0);
 
   // Go's client repeats its registrations and subscriptions once on each connection. So a session
-  // ends soon if its token was refused at its start. If a right to a service was missing then, it
+  // ends soon if its token was refused at its start. If a right was missing then, it
   // ends once its user has that right.
-  enum class Right { kRead, kWrite };
-  void NoteFailure(const Client& client, const absl::Status& failure, const std::string& prefix,
-                   Right right);
+  void NoteFailure(const Client& client, const absl::Status& failure, const Need& need);
 
   base::TimePoint opened_at() const { return opened_at_; }
   base::TimePoint heard_at() const { return heard_at_; }
@@ -74,6 +81,7 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
     size_t repeats = 0;
   };
 
+  void AddMissingRight(const std::string& user, const Need& need);
   bool MustStartAgain(const store::AuthView& rights);
   void PushConfig(const Interest& changed);
   int64_t Push(const char* type, JsonObject* json);
@@ -94,8 +102,9 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
   std::map<std::pair<std::string, bool>, Unanswered> unanswered_;
   rpc::MemoryClaim unanswered_memory_{stream_->account()};
   std::set<int64_t> unacknowledged_;
-  // Each has a user and a prefix.
-  std::set<std::tuple<std::string, std::string, Right>> missing_rights_;
+  // Each with its user.
+  std::set<std::pair<std::string, Need>> missing_rights_;
+  size_t missing_rights_bytes_ = 0;
   rpc::MemoryClaim missing_rights_memory_{stream_->account()};
   // They were still missing at this AuthView::revision.
   uint64_t missing_at_ = 0;

@@ -220,7 +220,8 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
           if (!written.ok()) return self->OnFailure(written.status());
           self->done_(self->times_);
         },
-        Room::kWithMargin);
+        // A limit of requests has counted a registration before it got its leases.
+        kind_ == BeatKind::kRegister ? Room::kUncounted : Room::kWithMargin);
   }
 
   // Otherwise each refused call would leave two, which may last for a day.

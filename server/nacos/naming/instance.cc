@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -22,6 +23,12 @@ constexpr double kWeightMax = 10'000;
 constexpr size_t kValueBytesMax = 16 << 10;
 // Stands for a slash in keys. Nacos allows no "@@" in a name.
 constexpr char kEscapedSlash[] = "@@2F";
+
+bool IsBeyondInt64(const std::string& text) {
+  int64_t number = 0;
+  return !text.empty() && std::ranges::all_of(text, absl::ascii_isdigit) &&
+         !absl::SimpleAtoi(text, &number);
+}
 
 }  // namespace
 
@@ -66,6 +73,12 @@ absl::StatusOr<Metadata> MetadataOf(const Json& json) {
       return absl::InvalidArgumentError("Param 'metadata' is illegal, it must map names to texts");
     }
     metadata[entry.name] = entry.text;
+  }
+  // Java's client throws on a larger time, and then tells its listeners of no change of the
+  // service. It ignores a time with a sign.
+  for (const char* const name : {kBeatIntervalName, kBeatTimeoutName, kDeleteTimeoutName}) {
+    const auto time = metadata.find(name);
+    if (time != metadata.end() && IsBeyondInt64(time->second)) time->second.insert(0, "+");
   }
   return metadata;
 }

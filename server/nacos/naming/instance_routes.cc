@@ -45,8 +45,10 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
          {service, instance, is_beat ? BeatKind::kLight : BeatKind::kRegister,
           !is_beat || NamesCluster(*request)},
          [done](const auto& times) { done(times.status()); });
+  } else if (NamesCluster(*request)) {
+    Deregister(request->client(), service, Instances{instance}, done);
   } else {
-    naming->cache.FindInClusters(request->client(), service, instance, NamesCluster(*request),
+    naming->cache.FindInClusters(request->client(), service, instance,
                                  [=](const absl::StatusOr<Instances>& found) {
                                    found.ok() ? Deregister(request->client(), service, *found, done)
                                               : request->Answer(found.status());

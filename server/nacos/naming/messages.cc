@@ -56,6 +56,13 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
+Session::Need NeedOf(const Registration& registration) {
+  const SessionValues& values = registration.values;
+  if (values.empty())
+    return {registration.prefix, EndOfTopic(registration.prefix), /*writes=*/true};
+  return {values.begin()->first, values.rbegin()->first + '\0', /*writes=*/true};
+}
+
 // Reads the request again, so that no registration must keep a copy for this rare case.
 void RenewEarlierLeases(const Grace& grace, const GrpcRequest& request, const ServiceId& service) {
   const Json& json = request.json();
@@ -87,9 +94,10 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     };
     if (type == "registerInstance") {
       RegisterPersistent(request->client(), service, instance, AnswerWithType(request));
+    } else if (one["clusterName"].text.empty()) {
+      naming->cache.FindInClusters(request->client(), service, instance, deregister);
     } else {
-      naming->cache.FindInClusters(request->client(), service, instance,
-                                   !one["clusterName"].text.empty(), deregister);
+      deregister(std::vector{instance});
     }
     return absl::OkStatus();
   } else if (type == "registerInstance") {
@@ -101,9 +109,8 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
   routes->AwaitSession(
       request, [naming, service, registration = std::move(registration)](
                    const Message& asked, const std::shared_ptr<Session>& session) mutable {
-        registration.done = [=](const absl::Status& status) {
-          if (!status.ok())
-            session->NoteFailure(asked->client(), status, service.Prefix(), Session::Right::kWrite);
+        registration.done = [=, need = NeedOf(registration)](const absl::Status& status) {
+          session->NoteFailure(asked->client(), status, need);
           if (naming->grace.Excuses(asked->client(), status))
             RenewEarlierLeases(naming->grace, *asked, service);
           AnswerWithType(asked)(status);
@@ -126,7 +133,7 @@ void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Ses
       [request, session, wish,
        prefix = service->Prefix()](const absl::StatusOr<std::string>& info) {
         if (wish == Subscriptions::Wish::kSubscribe)
-          session->NoteFailure(request->client(), info.status(), prefix, Session::Right::kRead);
+          session->NoteFailure(request->client(), info.status(), {prefix, EndOfTopic(prefix)});
         if (!info.ok()) return request->AnswerRepeatable(info.status());
         JsonObject json;
         json.Raw("serviceInfo", *info);

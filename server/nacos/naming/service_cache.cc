@@ -28,7 +28,7 @@ void PermitRead(const Client& client, const std::string& prefix,
         if (!allowed.ok()) return done(allowed.status());
         done(store::Caller{.user = allowed->user(), .token_revision = allowed->token_revision()});
       },
-      reader == Reader::kSubscription ? Room::kUncounted : Room::kQuota);
+      reader == Reader::kQuery ? Room::kQuota : Room::kUncounted);
 }
 
 size_t ServiceCache::Entry::Bytes() const {
@@ -94,31 +94,28 @@ absl::StatusOr<ServiceRef> ServiceCache::Get(const std::string& prefix) {
 }
 
 void ServiceCache::Read(const Client& client, const ServiceId& id,
-                        const Client::Done<ServiceRef>& done) {
+                        const Client::Done<ServiceRef>& done, Reader reader) {
   const std::string prefix = id.Prefix();
   const auto get = [this, prefix, done](const auto& caller) {
     done(caller.ok() ? Get(prefix) : caller.status());
   };
-  PermitRead(client, prefix, get);
+  PermitRead(client, prefix, get, reader);
 }
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
-                                  bool names_cluster,
                                   const Client::Done<std::vector<Instance>>& done) {
-  if (names_cluster && named.cluster != "DEFAULT") return done(std::vector{named});
-  Read(client, id, [=](const absl::StatusOr<ServiceRef>& service) {
+  const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
     // The user may have only the right to write.
     if (!service.ok())
       return IsRefusal(service.status()) ? done(std::vector{named}) : done(service.status());
-    if (names_cluster && (*service)->Find(named.Address()) != nullptr)
-      return done(std::vector{named});
     std::vector<Instance> found;
     for (const Place* place : (*service)->FindInClusters(named)) {
       if (found.size() < kBatchMax)
         found.emplace_back(named).cluster = place->hosts.front().cluster;
     }
     done(found.empty() ? std::vector{named} : found);
-  });
+  };
+  Read(client, id, find, Reader::kDeregistration);
 }
 
 absl::StatusOr<ServiceRef> ServiceCache::Ask(const Client& client, const ServiceId& id) {

@@ -24,8 +24,8 @@ namespace server::nacos {
 
 using ServiceRef = std::shared_ptr<const Service>;
 
-// A limit of requests counts only queries.
-enum class Reader { kQuery, kSubscription, kBeat };
+// A limit of requests counts only queries. A deregistration counts with its write.
+enum class Reader { kQuery, kSubscription, kDeregistration, kBeat };
 
 // Checks that the client may read the service, and waits until this member has all committed
 // changes. `done` may wait for the disk.
@@ -40,11 +40,12 @@ class ServiceCache {
   // Checks no right. A later call never gets an older revision. Errors: those of the state.
   absl::StatusOr<ServiceRef> Get(const std::string& prefix);
   // PermitRead, and then Get.
-  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done);
-  // Nacos finds an instance by its address alone, so clients leave the cluster out, or fill in
-  // DEFAULT. Then this gives `named` in each cluster that has its address, and otherwise as it is.
+  void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
+            Reader reader = Reader::kQuery);
+  // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
+  // in each cluster that has its address, or else as it is.
   void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
-                      bool names_cluster, const Client::Done<std::vector<Instance>>& done);
+                      const Client::Done<std::vector<Instance>>& done);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 

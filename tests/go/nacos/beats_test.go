@@ -218,3 +218,23 @@ func TestAnEditFreezesOnlyTheMetadataThatItChanges(t *testing.T) {
 		t.Error(hosts)
 	}
 }
+
+func TestAChangeCountsOnceTowardsALimitOfRequests(t *testing.T) {
+	web, client := startOne(t)
+	setLimit(t, client, "--requests=1")
+	for _, method := range []string{"POST", "DELETE"} {
+		time.Sleep(1100 * time.Millisecond)
+		must.Succeed(t, changeByHTTP(web, method, "a", ""))
+	}
+}
+
+func TestAListHasNoTimeThatJavaCannotRead(t *testing.T) {
+	web, _ := startOne(t)
+	const huge = "9999999999999999999"
+	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", Fields{"preserved.ip.delete.timeout": huge, "other": huge})))
+	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "metadata=preserved.heart.beat.timeout="+huge))
+	const want = "map[other:" + huge + " preserved.heart.beat.timeout:+" + huge + " preserved.ip.delete.timeout:+" + huge + "]"
+	if metadata := fmt.Sprint(listed(t, web).Hosts[0].Metadata); metadata != want {
+		t.Error(metadata)
+	}
+}

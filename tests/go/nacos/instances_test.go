@@ -190,14 +190,3 @@ func TestPrometheusFindsAServiceByItsEncodedName(t *testing.T) {
 		}
 	}
 }
-
-func TestADeregistrationInDefaultFindsAnotherClusterOnlyIfItMust(t *testing.T) {
-	web, _ := startOne(t)
-	for _, cluster := range []string{"DEFAULT", "east"} {
-		must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false&clusterName="+cluster))
-	}
-	for _, step := range [][2]string{{"west", "a:80 a:80"}, {"DEFAULT", "a:80"}, {"DEFAULT", ""}} {
-		must.Succeed(t, changeByHTTP(web, "DELETE", "a", "ephemeral=false&clusterName="+step[0]))
-		wantInstances(t, web.Address, step[1])
-	}
-}

@@ -61,7 +61,7 @@ func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.
 	awaitEnd("provider", provider)
 	awaitEnd("consumer", consumer)
 	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
-	grantServices(t, root, "public/DEFAULT_GROUP/orders/")
+	grantServices(t, root, "public/DEFAULT_GROUP/orders/DEFAULT#")
 	awaitEnd("client that has got its right", withoutRight)
 	must.Succeed(t, bystander.Call("HealthCheckRequest", Fields{}, nil))
 }
