@@ -229,3 +229,15 @@ func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
 		})
 	}
 }
+
+func TestAMirrorWaitsForItsTurnUnderALimitOfRequests(t *testing.T) {
+	to, client := startOne(t)
+	from := Start(t, 1).Member(0).NacosAddress
+	connection := Connect(t, from, clientIP)
+	for service := range 30 {
+		must.Succeed(t, connection.Register(fmt.Sprint("s", service), At("a", nil)))
+	}
+	setLimit(t, client, "--requests=20")
+	mirror := startMirror(t, from, to.Address)
+	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+}
