@@ -154,9 +154,12 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       overlay_.ApplyTo(&listed);
       times_ = BeatTimes::Of(listed.metadata).value_or(times_);
     }
-    ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
-    // Its times may have changed too.
-    if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
+    // A beat must need no room, even if an older release has encoded its instance otherwise.
+    if (&wanted == &instance_) {
+      ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
+      // Its times may have changed too.
+      if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
+    }
     // Beats without a cluster follow the newest key.
     if (kind_ == BeatKind::kRegister && beat.lease != 0) {
       ASSIGN_OR_RETURN(const std::string newest, NewestCluster());

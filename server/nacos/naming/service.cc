@@ -2,10 +2,10 @@
 
 #include "server/nacos/naming/service.h"
 
-#include <tuple>
-
 #include <algorithm>
 #include <set>
+#include <tuple>
+#include <unordered_map>
 
 #include "absl/hash/hash.h"
 #include "absl/status/statusor.h"
@@ -21,6 +21,25 @@ constexpr int64_t kCacheMs = 3000;
 constexpr int64_t kFirstRefTime = int64_t{1} << 42;
 // A new or restored cluster begins above the earlier one, which has made fewer revisions than this.
 constexpr int64_t kRefTimePerMs = 1000;
+
+std::set<const Host*> OlderTwinsIn(const std::vector<std::shared_ptr<const Place>>& places) {
+  const auto cluster_of = [](const auto& place) {
+    return std::string_view(place->hosts.front().cluster);
+  };
+  std::set<const Host*> older;
+  if (places.empty() || cluster_of(places.front()) == cluster_of(places.back())) return older;
+  std::unordered_map<std::string_view, const Place*> newest;
+  for (const auto& place : places) {
+    const std::string_view address = place->address;
+    const auto [twin, is_first] =
+        newest.emplace(address.substr(address.find('#') + 1), place.get());
+    if (is_first) continue;
+    const Place* loser = place.get();
+    if (loser->revision > twin->second->revision) std::swap(loser, twin->second);
+    for (const Host& host : loser->hosts) older.insert(&host);
+  }
+  return older;
+}
 
 }  // namespace
 
@@ -76,6 +95,10 @@ std::vector<const Host*> Service::Select(const InstanceFilter& filter) const {
 HostList Service::List(const InstanceFilter& filter) const {
   std::vector<const Host*> chosen = Select(filter);
   std::erase_if(chosen, [](const Host* host) { return !host->enabled; });
+  // Java's client compares lists by the last host of each ip and port, and would miss a change.
+  if (!older_twins.empty())
+    std::ranges::stable_partition(chosen,
+                                  [this](const Host* host) { return older_twins.contains(host); });
   const auto healthy = std::ranges::count_if(chosen, &Host::healthy);
   HostList list = {"[", settings && !chosen.empty() &&
                             static_cast<double>(healthy) / static_cast<double>(chosen.size()) <=
@@ -118,6 +141,7 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
     open_.address = parts.address;
   }
   open_.stamp = absl::HashOf(open_.stamp, std::string(parts.suffix), revision);
+  open_.revision = std::max(open_.revision, revision);
   if (parts.suffix.empty())
     std::tie(open_.persistent, open_.persistent_revision) = std::pair(value, revision);
   if (parts.suffix == kOverlaySuffix) open_.overlay = value;
@@ -144,7 +168,7 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
                                      values.persistent_revision > values.beat_revision;
   const bool by_beats = !by_session && !values.beat.empty() && !has_become_persistent;
   const Overlay overlay = Overlay::Decode(values.overlay);
-  Place place = {values.address, values.stamp, {}, values.beat_revision};
+  Place place = {values.address, values.stamp, {}, values.beat_revision, values.revision};
   std::set<std::string> listed;
   size_t bytes = service_.json_bytes;
   const auto add = [&](const Json& one) {
@@ -194,6 +218,7 @@ void ServiceBuilder::FinishPlace() {
 
 Service ServiceBuilder::Finish() {
   FinishPlace();
+  service_.older_twins = OlderTwinsIn(service_.places);
   return std::move(service_);
 }
 

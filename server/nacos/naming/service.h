@@ -42,6 +42,8 @@ struct Place {
   std::vector<Host> hosts;
   // Of its key with kBeatSuffix, or 0.
   int64_t beat_revision = 0;
+  // Of its newest key.
+  int64_t revision = 0;
 };
 
 struct InstanceFilter {
@@ -85,6 +87,8 @@ struct Service {
   size_t settings_bytes = 0;
   // By address.
   std::vector<std::shared_ptr<const Place>> places;
+  // Their ip and port have a newer place in another cluster.
+  std::set<const Host*> older_twins;
   size_t hosts = 0;
   size_t json_bytes = 0;
 };
@@ -110,6 +114,7 @@ class ServiceBuilder {
     size_t sessions_bytes = 0;
     std::string beat;
     std::string overlay;
+    int64_t revision = 0;
     int64_t persistent_revision = 0;
     int64_t beat_revision = 0;
     bool beats_in_time = false;

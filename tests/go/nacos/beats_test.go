@@ -238,3 +238,14 @@ func TestAListHasNoTimeThatJavaCannotRead(t *testing.T) {
 		t.Error(metadata)
 	}
 }
+
+func TestABeatLeavesTheEncodingOfItsInstance(t *testing.T) {
+	web, client := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.timeout=200000,preserved.ip.delete.timeout=300000"))
+	key := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs[0]
+	older := must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), string(key.Key), string(key.Value)+" ", clientv3.WithIgnoreLease()))
+	wantBeat(t, web, "a", "", 10200)
+	if revisionOf(t, client) != older.Header.Revision {
+		t.Error("the beat has written")
+	}
+}

@@ -190,3 +190,13 @@ func TestPrometheusFindsAServiceByItsEncodedName(t *testing.T) {
 		}
 	}
 }
+
+func TestAListEndsWithTheClusterInWhichAnAddressHasChangedLast(t *testing.T) {
+	web, _ := startOne(t)
+	for weight, cluster := range []string{"B", "A", "C", "B"} {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprint("ephemeral=false&clusterName=", cluster, "&weight=", weight)))
+		if hosts := listed(t, web).Hosts; hosts[len(hosts)-1].Weight != float64(weight) {
+			t.Errorf("after %s: %v", cluster, hosts)
+		}
+	}
+}
