@@ -202,6 +202,15 @@ void ForgetOld(MirrorMemory* memory) {
                 [](const auto& one) { return one.second[0].empty() && one.second[1].empty(); });
 }
 
+// A limit of requests may refuse the same list in each round, but no beat. A beat adds no instance.
+void BeatWithoutList(const std::string& service, const std::vector<Instance>& originals,
+                     Registry* to) {
+  for (const Instance& one : originals) {
+    if (one.healthy && one.ephemeral && !IsCopy(one) && absl::IsUnavailable(to->Beat(service, one)))
+      return;
+  }
+}
+
 // `is_up`: a side that hangs must not cost its timeout for each service.
 MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
                           std::array<std::atomic<bool>, 2>* is_up, const std::string& service,
@@ -215,9 +224,11 @@ MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
     if (absl::IsUnavailable(lists[side].status())) (*is_up)[side] = false;
   }
   for (const size_t side : {0, 1}) {
-    if (!lists[side].ok()) continue;
     const Registry& from = *sides[1 - side];
     const Listed& originals = lists[1 - side];
+    if (beats && originals.ok() && absl::IsResourceExhausted(lists[side].status()))
+      BeatWithoutList(service, *originals, sides[side]);
+    if (!lists[side].ok()) continue;
     const Copier copier = {service, from.source(), beats, *sides[side], (*known)[side], round};
     round.copies[side] = copier.Run(originals.value_or(std::vector<Instance>()),
                                     originals.ok() && !from.Recovers(), *lists[side]);

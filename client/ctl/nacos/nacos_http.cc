@@ -7,24 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/http_client/url_text.h"
-#include "base/pause.h"
 #include "base/status.h"
 #include "client/ctl/password.h"
 #include "server/nacos/exports/zip_file.h"
 #include "server/nacos/json.h"
 
 namespace client {
-namespace {
-
-constexpr base::Duration kLimitPause = std::chrono::milliseconds(200);
-constexpr int kLimitPausesMax = 50;
-
-// A lack of room has the same status.
-bool IsAboveLimit(const http_client::Response& response) {
-  return response.status == 429 && absl::StrContains(response.body, " a second");
-}
-
-}  // namespace
 
 absl::Status NacosServer::CompleteUser() {
   if (const size_t colon = user.find(':'); colon != user.npos) {
@@ -81,11 +69,6 @@ absl::StatusOr<std::string> NacosHttp::CallWith(const std::string& token, const 
     for (const std::string& path : {route.path, route.v3_path}) {
       if (path.empty()) break;
       ASSIGN_OR_RETURN(http_client::Response response, Send(context, path, request));
-      // Otherwise a limit of requests would refuse the same services in each round of a mirror.
-      for (int pauses = 0; pauses < kLimitPausesMax && IsAboveLimit(response); ++pauses) {
-        base::Pause(kLimitPause);
-        ASSIGN_OR_RETURN(response, Send(context, path, request));
-      }
       *status = response.status;
       if (response.ok()) context_ = context;
       if (response.ok()) return std::move(response.body);

@@ -63,6 +63,7 @@ absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_pa
   // Nacos 3.0 serves only the clients' routes of version 1.
   if (status == 410) has_gone_route_ = true;
   if (status > 501) return absl::UnavailableError(body.status().message());
+  if (status == 429) return absl::ResourceExhaustedError(body.status().message());
   if (status == 400) return absl::InvalidArgumentError(body.status().message());
   return status == 404 || status == 410 || status == 501
              ? absl::NotFoundError(body.status().message())
@@ -140,7 +141,10 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::s
   auto all = AllInstances(service, left_out);
   // A cluster may just have lost its last instance.
   if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service, left_out) : all;
-  if (all.ok() ? !all->empty() : absl::IsUnavailable(all.status())) return all;
+  // The other list lacks offline instances, so a passing failure must not lead to it.
+  if (all.ok() ? !all->empty()
+               : absl::IsUnavailable(all.status()) || absl::IsResourceExhausted(all.status()))
+    return all;
   ASSIGN_OR_RETURN(const Json hosts, Get("/v1/ns/instance/list", "hosts",
                                          "/v3/admin/ns/instance/list", {{"serviceName", service}}));
   std::vector<Instance> instances;

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -230,14 +231,20 @@ func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
 	}
 }
 
-func TestAMirrorWaitsForItsTurnUnderALimitOfRequests(t *testing.T) {
+func TestAMirrorKeepsItsCopiesUnderALimitOfRequests(t *testing.T) {
 	to, client := startOne(t)
 	from := Start(t, 1).Member(0).NacosAddress
 	connection := Connect(t, from, clientIP)
 	for service := range 30 {
 		must.Succeed(t, connection.Register(fmt.Sprint("s", service), At("a", nil)))
 	}
-	setLimit(t, client, "--requests=20")
 	mirror := startMirror(t, from, to.Address)
 	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	setLimit(t, client, "--requests=1")
+	const unbeaten = 25
+	time.Sleep((unbeaten + 2) * time.Second)
+	must.Happen(t, "all copies get a beat", func() bool { return ageOfLeases(t, client) < unbeaten })
+	if leases := must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases; len(leases) != 60 {
+		t.Errorf("the copies have %d leases", len(leases))
+	}
 }
