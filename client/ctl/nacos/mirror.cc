@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
+#include "base/random.h"
 #include "base/status.h"
 
 namespace client {
@@ -138,7 +139,11 @@ struct Copier {
     if (old != nullptr ? has_other_weight || old->metadata != copy.metadata
                        : !to.Find(service, copy).ok()) {
       round.changes += old != nullptr ? 0 : 1;
-      RETURN_IF_ERROR(to.Register(service, copy));
+      const absl::Status registered = to.Register(service, copy);
+      // A refused change must not cost a provider its copy, unless the provider is offline.
+      if (!registered.ok() && beats && old != nullptr && old->ephemeral && !is_offline)
+        to.Beat(service, *old).IgnoreError();
+      RETURN_IF_ERROR(registered);
       address.was_taken = true;
       if (old != nullptr && old->ephemeral != copy.ephemeral && IsCopy(*old) &&
           IsCopyFrom(source, *old))
@@ -206,7 +211,8 @@ void ForgetOld(MirrorMemory* memory) {
 void BeatWithoutList(const std::string& service, const std::vector<Instance>& originals,
                      Registry* to) {
   for (const Instance& one : originals) {
-    if (one.healthy && one.ephemeral && !IsCopy(one) && absl::IsUnavailable(to->Beat(service, one)))
+    if (one.healthy && one.enabled && one.ephemeral && !IsCopy(one) &&
+        absl::IsUnavailable(to->Beat(service, one)))
       return;
   }
 }
@@ -252,10 +258,15 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
     }
   }
   ForgetOld(memory);
+  // Otherwise a limit of requests would refuse the same services in each round.
+  std::vector<std::string> order(services.begin(), services.end());
+  base::Random random(base::EntropySeed());
+  for (size_t i = 1; i < order.size(); ++i) std::swap(order[i], order[random.Below(i + 1)]);
   std::mutex mutex;
   const auto work = [&] {
-    for (std::unique_lock lock(mutex); !services.empty();) {
-      const std::string service = services.extract(services.begin()).value();
+    for (std::unique_lock lock(mutex); !order.empty();) {
+      const std::string service = std::move(order.back());
+      order.pop_back();
       auto* const known = &(*memory)[service];
       lock.unlock();
       const MirrorRound one = MirrorService(sides, &is_up, service, beats, known);

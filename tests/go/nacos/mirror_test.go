@@ -248,3 +248,17 @@ func TestAMirrorKeepsItsCopiesUnderALimitOfRequests(t *testing.T) {
 		t.Errorf("the copies have %d leases", len(leases))
 	}
 }
+
+func TestACopyOutlastsAChangeThatHasNoRoom(t *testing.T) {
+	to, client := startOne(t)
+	from := Start(t, 1).Member(0).NacosAddress
+	connection := Connect(t, from, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil)))
+	mirror := startMirror(t, from, to.Address)
+	awaitInstances(t, to, "a:80")
+	setLimit(t, client, "--bytes=1")
+	must.Succeed(t, connection.Register("orders", At("a", Fields{"one": "more"})))
+	must.Happen(t, "the mirror warns", func() bool { return strings.Contains(mirror.Log(), "429") })
+	time.Sleep(65 * time.Second)
+	wantInstances(t, to.Address, "a:80")
+}
