@@ -25,12 +25,17 @@ constexpr base::Duration kProbePause = std::chrono::seconds(5);
 constexpr base::Duration kDeadAfter = std::chrono::seconds(27);
 // Longer than two of Python's health checks.
 constexpr base::Duration kSecondReconnect = std::chrono::seconds(15);
+// Java's client registers again by a timer of 3 s.
+constexpr base::Duration kTimeToRegister = std::chrono::seconds(7);
 
-// Python's client may reconnect twice for one failure, and then registers again only after 30 s.
-bool MayReconnectAgain(const Registrant& registrant, base::TimePoint now) {
+// A client may reconnect twice for one failure, and close the connection that has just taken its
+// instances over. Python's then registers again only after 30 s.
+base::TimePoint EndOfClosed(const Registrant& registrant, base::TimePoint now) {
   const Session& session = registrant.session();
-  return registrant.has_taken_over() && now < session.opened_at() + kSecondReconnect &&
-         session.identity().user_agent.starts_with("Nacos-Python-Client");
+  if (!registrant.has_taken_over() || now >= session.opened_at() + kSecondReconnect)
+    return std::max(now, registrant.stays_until());
+  const bool is_python = session.identity().user_agent.starts_with("Nacos-Python-Client");
+  return now + (is_python ? kSessionTtl : kTimeToRegister);
 }
 
 }  // namespace
@@ -66,9 +71,8 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
     const base::TimePoint now = parts_.gate->Now();
     const bool may_have_fled =
         session->opened_at() < troubled_at_ && now < troubled_at_ + kAfterTrouble;
-    if (!session->was_dismissed() && !may_have_fled &&
-        !MayReconnectAgain(*connection.mapped().registrant, now))
-      Revoke(lease, std::max(now, connection.mapped().registrant->stays_until()));
+    if (!session->was_dismissed() && !may_have_fled)
+      Revoke(lease, EndOfClosed(*connection.mapped().registrant, now));
   });
 }
 

@@ -80,7 +80,7 @@ func TestAMemberWarnsOfClientsThatShareAConnection(t *testing.T) {
 	must.Happen(t, "the warning", warns)
 }
 
-func TestAnInstanceOutlastsTheSecondReconnectOfPython(t *testing.T) {
+func TestAnInstanceOutlastsASecondReconnect(t *testing.T) {
 	t.Parallel()
 	member := Start(t, 1).Member(0)
 	must.Succeed(t, Connect(t, member.NacosAddress, clientIP).Register("orders", At("a", nil), At("b", nil)))
@@ -92,8 +92,12 @@ func TestAnInstanceOutlastsTheSecondReconnectOfPython(t *testing.T) {
 	python.Close()
 	java := Connect(t, member.NacosAddress, clientIP)
 	must.Succeed(t, java.Register("orders", At("b", nil)))
+	closed := time.Now()
 	java.Close()
 	awaitInstances(t, HTTP{Address: member.NacosAddress}, "a:80")
+	if stayed := time.Since(closed); stayed < 6*time.Second {
+		t.Errorf("Java's instance has left after %v", stayed)
+	}
 }
 
 func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
