@@ -71,6 +71,8 @@ std::string ClusterSettings::Encode() const {
 std::string ClusterSettings::Request(const std::string& host) const {
   if (type != "HTTP") return "";
   std::string named_host = host;
+  // Firewalls refuse a request without one.
+  std::string agent = "datum";
   std::string others;
   for (const absl::string_view header : absl::StrSplit(headers, '|')) {
     std::pair<std::string, std::string> field = absl::StrSplit(header, absl::MaxSplits(':', 1));
@@ -80,13 +82,15 @@ std::string ClusterSettings::Request(const std::string& host) const {
       continue;
     if (absl::EqualsIgnoreCase(field.first, "host")) {
       named_host = field.second;
+    } else if (absl::EqualsIgnoreCase(field.first, "user-agent")) {
+      agent = field.second;
     } else {
       absl::StrAppend(&others, field.first, ": ", field.second, "\r\n");
     }
   }
   return absl::StrCat("GET /", absl::StripPrefix(path.substr(0, path.find('#')), "/"),
-                      " HTTP/1.1\r\nHost: ", named_host, "\r\nConnection: close\r\n", others,
-                      "\r\n");
+                      " HTTP/1.1\r\nHost: ", named_host, "\r\nUser-Agent: ", agent,
+                      "\r\nConnection: close\r\n", others, "\r\n");
 }
 
 ServiceSettings ServiceSettings::Decode(std::string_view value) {

@@ -33,7 +33,7 @@ func startProvider(t *testing.T, web HTTP, ip, cluster string) *provider {
 	p.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusEarlyHints)
 		_, _ = r.Context().Value(connectionKey{}).(net.Conn).Write([]byte("HTTP/1.1 102 Processing\n\n"))
-		if p.isIll.Load() || r.URL.Path != "/up" || r.Header.Get("Probe") != "a:b" {
+		if p.isIll.Load() || r.URL.Path != "/up" || r.Header.Get("Probe") != "a:b" || r.UserAgent() == "" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
