@@ -81,8 +81,7 @@ void RequestLimits::Guard(MethodRegistry* registry) {
 absl::Status RequestLimits::Take(const rpc::Call& call, const KeyFinder& finder,
                                  const std::string& request) {
   const std::shared_ptr<const std::vector<store::Limit>> limits = state_->request_limits();
-  if (limits == nullptr || (call.may_use_margin() && call.Metadata(kUncountedMetadata)))
-    return absl::OkStatus();
+  if (limits == nullptr || call.Metadata(kUncountedMetadata)) return absl::OkStatus();
   const auto caller = callers_->CallerOf(call);
   if (!caller.ok()) return caller.status();
   std::optional<RequestKeys> keys;

@@ -24,9 +24,8 @@
 
 namespace server {
 
-// A call with this metadata passes the limits, if it may use the margin, which no client's call
-// may.
-inline constexpr char kUncountedMetadata[] = "datum-uncounted";
+// A call with this metadata passes the limits. No client can send a name with a line break.
+inline constexpr char kUncountedMetadata[] = "datum\nuncounted";
 
 class RequestLimits {
  public:

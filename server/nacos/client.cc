@@ -45,7 +45,7 @@ class Client::InnerCall final : public rpc::Call {
   std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
     if (method_.only_permits && name == kPermitOnlyMetadata) return "1";
-    if (method_.room == Room::kUncounted && name == kUncountedMetadata) return "1";
+    if (!method_.is_counted && name == kUncountedMetadata) return "1";
     if (name != "token" || token_.empty()) return std::nullopt;
     return token_;
   }
@@ -65,12 +65,14 @@ class Client::InnerCall final : public rpc::Call {
   const std::string token_;
 };
 
-Client::Client(const Backend* backend, const rpc::Call& origin, Credentials credentials)
+Client::Client(const Backend* backend, const rpc::Call& origin, Credentials credentials,
+               Counting counting)
     : backend_(*backend),
       peer_(origin.peer()),
       certificate_(origin.certificate()),
       account_(origin.account()),
-      credentials_(backend->tickets.Open(std::move(credentials))) {}
+      credentials_(backend->tickets.Open(std::move(credentials))),
+      counting_(counting) {}
 
 std::string Client::address() const { return AddressOfPeer(peer_); }
 
@@ -91,7 +93,13 @@ void Client::LogIn(Done<std::string> done) const {
            });
 }
 
+bool Client::CountsNextCall() const {
+  if (counting_ == Counting::kFirstCall) return !has_counted_.exchange(true);
+  return counting_ == Counting::kEachCall;
+}
+
 void Client::Send(Method method, std::string request, rpc::UnaryDone done) const {
+  method.is_counted = method.room != Room::kUncounted && CountsNextCall();
   const std::string_view path = method.path;
   if (path != kTxnMethod && path != kPutMethod)
     return SendNow(method, std::move(request), std::move(done));

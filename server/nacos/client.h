@@ -7,6 +7,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <future>
 #include <map>
@@ -86,10 +87,12 @@ struct Backend {
 enum class Room {
   kQuota,
   kWithMargin,
-  // It also passes the limits of requests. It is for the further calls of one request, and for what
-  // a client repeats after a reconnect, because its earlier lease does not wait for its turn.
+  // It also passes the limits of requests, because the lease of an instance does not wait.
   kUncounted,
 };
+
+// Which calls of a client count towards the limits of requests, apart from Room::kUncounted.
+enum class Counting { kEachCall, kFirstCall, kNoCall };
 
 class Client : public std::enable_shared_from_this<Client> {
  public:
@@ -97,7 +100,8 @@ class Client : public std::enable_shared_from_this<Client> {
   using Done = std::function<void(absl::StatusOr<Response>)>;
 
   // `backend` must outlive the client. `origin` need not.
-  Client(const Backend* backend, const rpc::Call& origin, Credentials credentials);
+  Client(const Backend* backend, const rpc::Call& origin, Credentials credentials,
+         Counting counting = Counting::kEachCall);
 
   // `method` is a literal such as kRangeMethod. `done` runs on any thread, and must not block.
   template <typename Response>
@@ -145,8 +149,10 @@ class Client : public std::enable_shared_from_this<Client> {
     const char* path = nullptr;
     bool only_permits = false;
     Room room = Room::kQuota;
+    bool is_counted = true;
   };
 
+  bool CountsNextCall() const;
   void Send(Method method, std::string request, rpc::UnaryDone done) const;
   void SendNow(Method method, std::string request, rpc::UnaryDone done) const;
   void SendWith(std::string token, Method method, std::string request, rpc::UnaryDone done) const;
@@ -156,6 +162,8 @@ class Client : public std::enable_shared_from_this<Client> {
   const std::shared_ptr<const rpc::Certificate> certificate_;
   const std::shared_ptr<rpc::MemoryAccount> account_;
   const Credentials credentials_;
+  const Counting counting_;
+  mutable std::atomic<bool> has_counted_ = false;
 };
 
 // The address in "10.0.0.1:80" or "[::1]:80".

@@ -105,6 +105,16 @@ Credentials CredentialsOf(const HttpRequest& request) {
   return found;
 }
 
+// A request of the registry can make any number of calls. If each counted, a limit could refuse it
+// halfway for ever. Its first call names the keys of the others, so that one meets the same limits.
+Counting CountingOf(const HttpRequest& request) {
+  if (request.path().starts_with("/nacos/prometheus")) return Counting::kFirstCall;
+  if (!absl::StrContains(request.path(), "/ns/")) return Counting::kEachCall;
+  // A mirror polls where other clients subscribe. Its lists must leave the limit to its changes.
+  const bool polls = request.IsOfMirror() && request.exchange().request().method == "GET";
+  return polls ? Counting::kNoCall : Counting::kFirstCall;
+}
+
 }  // namespace
 
 absl::Status WithCodes(absl::Status error, int status, int code) {
@@ -158,6 +168,8 @@ int HttpRequest::ApiVersion() const {
   return path_.starts_with("/nacos/v2/") ? 2 : 1;
 }
 
+bool HttpRequest::IsOfMirror() const { return FlagOf((*this)[kMirrorName], false); }
+
 std::string HttpRequest::Tenant() const {
   const std::string& tenant = (*this)["tenant"];
   return tenant.empty() ? (*this)["namespaceId"] : tenant;
@@ -189,7 +201,8 @@ absl::Status HttpRequest::Parse() {
   } else if (!absl::StartsWithIgnoreCase(type, "application/json")) {
     RETURN_IF_ERROR(AddForm(std::exchange(body_, {}), &parameters_));
   }
-  client_ = std::make_shared<Client>(&backend_, *exchange_, CredentialsOf(*this));
+  client_ =
+      std::make_shared<Client>(&backend_, *exchange_, CredentialsOf(*this), CountingOf(*this));
   return absl::OkStatus();
 }
 

@@ -57,6 +57,7 @@ class HttpRequest {
   const std::string& path() const { return path_; }
   // Of Nacos's API: 1, 2 or 3. A path without one counts as 1.
   int ApiVersion() const;
+  bool IsOfMirror() const;
   // By the parameters of any version of the API.
   std::string Tenant() const;
   // Errors: those of ConfigId::Check.

@@ -29,6 +29,9 @@ inline constexpr char kServicePrefix[] = "/nacos/service/";
 inline constexpr char kDefaultNamespace[] = "public";
 inline constexpr char kDefaultGroup[] = "DEFAULT_GROUP";
 
+// A parameter of Datum's own, which `datumctl nacos mirror` adds to its calls.
+inline constexpr char kMirrorName[] = "mirror";
+
 inline constexpr char kCompanionMark = '+';
 inline constexpr char kMetaSuffix[] = "+meta";
 inline constexpr char kBetaSuffix[] = "+beta";

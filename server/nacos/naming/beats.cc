@@ -17,6 +17,8 @@
 #include "base/status.h"
 #include "server/api/lease_service.h"
 #include "server/nacos/configs.h"
+#include "server/nacos/naming/naming.h"
+#include "server/nacos/naming/writes.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 #include "store/kv/view.h"
@@ -35,15 +37,15 @@ std::chrono::seconds TtlOf(int64_t ms) {
 // Reads both keys, gives each a living lease, and writes what has changed.
 class BeatCall : public std::enable_shared_from_this<BeatCall> {
  public:
-  BeatCall(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
-           BeatRequest request, Client::Done<BeatTimes> done)
-      : parts_(parts),
-        cache_(*cache),
-        grace_(*grace),
+  BeatCall(Naming* naming, const Client& client, BeatRequest request, Client::Done<BeatTimes> done)
+      : parts_(naming->parts),
+        cache_(naming->cache),
+        grace_(naming->grace),
         client_(client.shared_from_this()),
         service_(std::move(request.service)),
         instance_(std::move(request.instance)),
         kind_(request.kind),
+        is_of_mirror_(request.is_of_mirror),
         has_cluster_(request.names_cluster),
         done_(std::move(done)),
         says_ephemeral_(std::exchange(instance_.ephemeral, true)) {}
@@ -141,12 +143,15 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     RETURN_IF_ERROR(Read(caller));
     auto& [beat, healthy] = keys_;
     const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
-    const bool is_known =
-        beat.lease != 0 && stored.ok() && !stored->metadata.contains(kStandInMark);
+    // A mirror renews only its copies, and the instance behind a stand-in must register again.
+    const bool is_known = beat.lease != 0 && stored.ok() &&
+                          (is_of_mirror_ ? stored->metadata.contains(kCopyMark)
+                                         : !stored->metadata.contains(kStandInMark));
     // An ephemeral twin would hide the persistent instance.
     if ((kind_ == BeatKind::kLight || is_persistent_) && !is_known)
       return absl::NotFoundError("no matched ip found");
-    const Instance& wanted = is_known && kind_ != BeatKind::kRegister ? *stored : instance_;
+    const bool registers = !is_known || kind_ == BeatKind::kRegister;
+    const Instance& wanted = registers ? instance_ : *stored;
     ASSIGN_OR_RETURN(times_, BeatTimes::Of(wanted.metadata));
     const int64_t first_beat_ms = std::max(times_.interval_ms, kFirstBeatOfNodeMs);
     if (follows_overlay_ && !overlay_.metadata.empty()) {
@@ -155,7 +160,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       times_ = BeatTimes::Of(listed.metadata).value_or(times_);
     }
     // A beat must need no room, even if an older release has encoded its instance otherwise.
-    if (&wanted == &instance_) {
+    if (registers) {
       ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
       // Its times may have changed too.
       if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
@@ -223,8 +228,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
           if (!written.ok()) return self->OnFailure(written.status());
           self->done_(self->times_);
         },
-        // A limit of requests has counted a registration before it got its leases.
-        kind_ == BeatKind::kRegister ? Room::kUncounted : Room::kWithMargin);
+        Room::kWithMargin);
   }
 
   // Otherwise each refused call would leave two, which may last for a day.
@@ -275,6 +279,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   const ServiceId service_;
   Instance instance_;
   const BeatKind kind_;
+  const bool is_of_mirror_;
   bool has_cluster_;
   const Client::Done<BeatTimes> done_;
   const bool says_ephemeral_;
@@ -307,12 +312,10 @@ absl::StatusOr<BeatTimes> BeatTimes::Of(const Metadata& metadata) {
       "Param 'metadata' is illegal, the interval of beats must not exceed their timeouts");
 }
 
-void Beat(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
-          BeatRequest request, Client::Done<BeatTimes> done) {
-  if (const absl::Status format = CheckEphemeralFormat(*parts.gate); !format.ok())
+void Beat(Naming* naming, const Client& client, BeatRequest request, Client::Done<BeatTimes> done) {
+  if (const absl::Status format = CheckEphemeralFormat(*naming->parts.gate); !format.ok())
     return done(format);
-  std::make_shared<BeatCall>(parts, cache, grace, client, std::move(request), std::move(done))
-      ->Begin();
+  std::make_shared<BeatCall>(naming, client, std::move(request), std::move(done))->Begin();
 }
 
 }  // namespace server::nacos

@@ -12,12 +12,12 @@
 #include <cstdint>
 
 #include "absl/status/statusor.h"
-#include "server/nacos/naming/grace.h"
+#include "server/nacos/client.h"
 #include "server/nacos/naming/instance.h"
-#include "server/nacos/naming/service_cache.h"
-#include "server/nacos/naming/writes.h"
 
 namespace server::nacos {
+
+struct Naming;
 
 struct BeatTimes {
   // By the metadata with which clients change them. Errors: InvalidArgument.
@@ -43,10 +43,10 @@ struct BeatRequest {
   BeatKind kind = BeatKind::kRegister;
   // Otherwise a beat counts for the newest registration of its address.
   bool names_cluster = true;
+  bool is_of_mirror = false;
 };
 
 // Errors: NotFound for a light beat of an unknown instance; those of the calls.
-void Beat(const NamingParts& parts, ServiceCache* cache, const Grace* grace, const Client& client,
-          BeatRequest request, Client::Done<BeatTimes> done);
+void Beat(Naming* naming, const Client& client, BeatRequest request, Client::Done<BeatTimes> done);
 
 }  // namespace server::nacos

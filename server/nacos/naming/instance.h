@@ -37,7 +37,7 @@ inline constexpr char kEndsSwitchName[] = "endsSwitch";
 inline constexpr char kOnlyCopyName[] = "onlyCopy";
 // In the metadata of the instances that a mirror has copied.
 inline constexpr char kCopyMark[] = "datum.mirror";
-// In a copy that has replaced a silent instance. A beat for it comes from that instance.
+// In a copy that has replaced a silent instance. Only a mirror can renew it.
 inline constexpr char kStandInMark[] = "datum.mirror.standIn";
 // Python's client 1.0 registers there if the application names no cluster, and names none later.
 inline constexpr char kClusterOfPython[] = "None";

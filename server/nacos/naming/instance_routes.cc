@@ -41,9 +41,9 @@ absl::Status ChangeInstance(Naming* naming, const Asked& request, const ServiceI
     RegisterPersistent(request->client(), service, instance, done);
   } else if (registers) {
     const bool is_beat = request->ApiVersion() == 3 && FlagOf((*request)["heartBeat"], false);
-    Beat(naming->parts, &naming->cache, &naming->grace, request->client(),
+    Beat(naming, request->client(),
          {service, instance, is_beat ? BeatKind::kLight : BeatKind::kRegister,
-          !is_beat || NamesCluster(*request)},
+          !is_beat || NamesCluster(*request), request->IsOfMirror()},
          [done](const auto& times) { done(times.status()); });
   } else if (NamesCluster(*request)) {
     Deregister(request->client(), service, Instances{instance}, done);
@@ -74,8 +74,10 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     json.Number("code", times.ok() ? kBeatTaken : kBeatUnknown).Flag("lightBeatEnabled", true);
     request->Answer(HttpAnswer::OfJson(json.Finish()));
   };
-  Beat(naming->parts, &naming->cache, &naming->grace, request->client(),
-       {service, instance, is_full ? BeatKind::kFull : BeatKind::kLight, names_cluster}, done);
+  Beat(naming, request->client(),
+       {service, instance, is_full ? BeatKind::kFull : BeatKind::kLight, names_cluster,
+        request->IsOfMirror()},
+       done);
   return absl::OkStatus();
 }
 

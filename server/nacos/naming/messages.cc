@@ -130,9 +130,9 @@ void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Ses
       wish == Subscriptions::Wish::kQuery && FlagOf((*request)["healthyOnly"], false)};
   naming->subscriptions.Serve(
       request->client(), session, *service, std::move(filter), wish,
-      [request, session, wish,
-       prefix = service->Prefix()](const absl::StatusOr<std::string>& info) {
-        if (wish == Subscriptions::Wish::kSubscribe)
+      [request, session, prefix = wish == Subscriptions::Wish::kSubscribe ? service->Prefix() : ""](
+          const absl::StatusOr<std::string>& info) {
+        if (!info.ok() && !prefix.empty())
           session->NoteFailure(request->client(), info.status(), {prefix, EndOfTopic(prefix)});
         if (!info.ok()) return request->AnswerRepeatable(info.status());
         JsonObject json;

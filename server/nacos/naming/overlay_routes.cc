@@ -44,8 +44,8 @@ absl::Status Edit(const Client& client, const std::string& key,
     for (const auto& [name, field] : fields) {
       etcdserverpb::RangeRequest range;
       range.set_key(name);
-      ASSIGN_OR_RETURN(const auto found, client.Ask<etcdserverpb::RangeResponse>(
-                                             kRangeMethod, range, Room::kUncounted));
+      ASSIGN_OR_RETURN(const auto found,
+                       client.Ask<etcdserverpb::RangeResponse>(kRangeMethod, range));
       if (!found.kvs().empty()) old.*field = found.kvs(0).value();
       RequireRevision(name, found.kvs().empty() ? 0 : found.kvs(0).mod_revision(), &txn);
     }

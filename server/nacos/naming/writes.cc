@@ -36,7 +36,7 @@ void GrantLease(const Client& client, std::chrono::seconds ttl, const Client::Do
         if (!granted.ok()) return done(granted.status());
         done(granted->id());
       },
-      Room::kWithMargin);
+      Room::kUncounted);
 }
 
 bool IsLeaseGone(const absl::Status& status) {

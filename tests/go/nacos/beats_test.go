@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,26 @@ func administer(t *testing.T, client *clientv3.Client, arguments ...string) {
 
 func setLimit(t *testing.T, client *clientv3.Client, flag string) {
 	administer(t, client, "limit", "set", "few", "--prefix=/nacos/", flag)
+}
+
+func TestALimitCountsEachRequestOfTheRegistryOnce(t *testing.T) {
+	web, client := startOne(t)
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "ephemeral=false"))
+	must.Succeed(t, changeByHTTP(web, "POST", "b", "ephemeral=false"))
+	setLimit(t, client, "--requests=1")
+	parameters := must.Return[url.Values](t)(url.ParseQuery(
+		"serviceName=orders&ip=a&port=80&ephemeral=false&healthy=true&metadata=k=v&protectThreshold=0&pageNo=1&pageSize=9"))
+	for _, route := range []string{"PUT v1/ns/instance", "PUT v3/admin/ns/instance/partial", "PUT v1/ns/health/instance",
+		"PUT v1/ns/instance/metadata/batch", "PUT v1/ns/service", "GET v1/ns/catalog/services", "GET prometheus",
+		"POST v1/ns/instance?onlyCopy=true", "POST v1/ns/instance?ephemeral=true", "POST v1/ns/instance?mirror=true"} {
+		method, path, _ := strings.Cut(route, " ")
+		for _, code := range []int{0, 429} {
+			must.Happen(t, fmt.Sprint(route, " gets ", code), func() bool {
+				_, err := web.Call(method, "/nacos/"+path, parameters, nil)
+				return (err == nil && code == 0) || (code != 0 && CodeOf(err) == code)
+			})
+		}
+	}
 }
 
 func TestALimitOfRequestsStopsNoBeat(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"datum.dev/tests/launcher"
@@ -119,11 +118,6 @@ func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
 	must.Happen(t, "a change counts", func() bool {
 		_ = connection.Register("s0", At("a", Fields{"at": time.Now().String()}))
 		return refusalsOfLimit(member) > 0
-	})
-	asked := metadata.AppendToOutgoingContext(patient(t), "datum-uncounted", "1")
-	must.Happen(t, "a client that asks to pass counts", func() bool {
-		_, err := client.Put(asked, "/nacos/x", "")
-		return status.Code(err) == codes.ResourceExhausted
 	})
 }
 
