@@ -136,23 +136,22 @@ struct Copier {
     const bool has_other_weight = old != nullptr && old->weight != copy.weight;
     address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
     // A server without a list for operators hides a copy that is offline.
-    if (old != nullptr ? has_other_weight || old->metadata != copy.metadata
-                       : !to.Find(service, copy).ok()) {
+    const bool exists = old != nullptr || to.Find(service, copy).ok();
+    const Instance& present = old != nullptr ? *old : copy;
+    const bool goes_offline = is_offline && !present.metadata.contains(kOfflineMark);
+    // The beat comes first, so that a refused change costs no provider its copy. But a copy that
+    // cannot be taken offline must expire.
+    if (beats && exists && present.ephemeral && IsCopy(present) && !goes_offline)
+      round.failure.Update(to.Beat(service, present));
+    if (!exists || has_other_weight || present.metadata != copy.metadata) {
       round.changes += old != nullptr ? 0 : 1;
-      const absl::Status registered = to.Register(service, copy);
-      // A refused change must not cost a provider its copy, unless the provider is offline.
-      if (!registered.ok() && beats && old != nullptr && old->ephemeral && !is_offline)
-        to.Beat(service, *old).IgnoreError();
-      RETURN_IF_ERROR(registered);
+      RETURN_IF_ERROR(to.Register(service, copy));
       address.was_taken = true;
       if (old != nullptr && old->ephemeral != copy.ephemeral && IsCopy(*old) &&
           IsCopyFrom(source, *old))
         return to.Deregister(service, *old);
       // Nacos does not know a new copy at once.
       if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
-    } else if (beats && copy.ephemeral) {
-      RETURN_IF_ERROR(copy.metadata.contains(kStandInMark) ? to.Register(service, copy)
-                                                           : to.Beat(service, copy));
     }
     // The operator's switch also holds for the instance itself, from the moment that it arrives.
     if (address.is_switched_off != is_offline && ((to.is_datum() && address.arrives_offline) ||
@@ -207,16 +206,6 @@ void ForgetOld(MirrorMemory* memory) {
                 [](const auto& one) { return one.second[0].empty() && one.second[1].empty(); });
 }
 
-// A limit of requests may refuse the same list in each round, but no beat. A beat adds no instance.
-void BeatWithoutList(const std::string& service, const std::vector<Instance>& originals,
-                     Registry* to) {
-  for (const Instance& one : originals) {
-    if (one.healthy && one.enabled && one.ephemeral && !IsCopy(one) &&
-        absl::IsUnavailable(to->Beat(service, one)))
-      return;
-  }
-}
-
 // `is_up`: a side that hangs must not cost its timeout for each service.
 MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
                           std::array<std::atomic<bool>, 2>* is_up, const std::string& service,
@@ -232,8 +221,6 @@ MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
   for (const size_t side : {0, 1}) {
     const Registry& from = *sides[1 - side];
     const Listed& originals = lists[1 - side];
-    if (beats && originals.ok() && absl::IsResourceExhausted(lists[side].status()))
-      BeatWithoutList(service, *originals, sides[side]);
     if (!lists[side].ok()) continue;
     const Copier copier = {service, from.source(), beats, *sides[side], (*known)[side], round};
     round.copies[side] = copier.Run(originals.value_or(std::vector<Instance>()),
@@ -258,7 +245,7 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
     }
   }
   ForgetOld(memory);
-  // Otherwise a limit of requests would refuse the same services in each round.
+  // Otherwise a limit of requests would refuse the changes of the same services in each round.
   std::vector<std::string> order(services.begin(), services.end());
   base::Random random(base::EntropySeed());
   for (size_t i = 1; i < order.size(); ++i) std::swap(order[i], order[random.Below(i + 1)]);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "server/nacos/layout.h"
 
 namespace client {
 namespace {
@@ -51,6 +52,7 @@ http_client::Query AddressOfCopy(const std::string& service, const Registry::Ins
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
                                            const char* v3_path, Query query) {
   query["namespaceId"] = namespace_id_;
+  if (is_datum()) query[server::nacos::kMirrorName] = "true";
   if (is_v3_ && query.contains("serviceName")) {
     std::tie(query["groupName"], query["serviceName"]) = std::pair<std::string, std::string>(
         absl::StrSplit(query["serviceName"], absl::MaxSplits("@@", 1)));

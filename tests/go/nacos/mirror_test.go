@@ -231,19 +231,21 @@ func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
 	}
 }
 
-func TestAMirrorKeepsItsCopiesUnderALimitOfRequests(t *testing.T) {
+func TestUnderALimitOfRequestsCopiesOutlastTheirSource(t *testing.T) {
 	to, client := startOne(t)
-	from := Start(t, 1).Member(0).NacosAddress
-	connection := Connect(t, from, clientIP)
-	for service := range 30 {
+	from := Start(t, 1).Member(0)
+	connection := Connect(t, from.NacosAddress, clientIP)
+	// The copy of this instance is a stand-in.
+	must.Succeed(t, changeByHTTP(to, "POST", "a", "healthy=false"))
+	must.Succeed(t, connection.Register("orders", At("a", nil)))
+	for service := range 29 {
 		must.Succeed(t, connection.Register(fmt.Sprint("s", service), At("a", nil)))
 	}
-	mirror := startMirror(t, from, to.Address)
+	mirror := startMirror(t, from.NacosAddress, to.Address)
 	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
 	setLimit(t, client, "--requests=1")
-	const unbeaten = 25
-	time.Sleep((unbeaten + 2) * time.Second)
-	must.Happen(t, "all copies get a beat", func() bool { return ageOfLeases(t, client) < unbeaten })
+	must.Succeed(t, from.Kill9())
+	time.Sleep(65 * time.Second)
 	if leases := must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases; len(leases) != 60 {
 		t.Errorf("the copies have %d leases", len(leases))
 	}

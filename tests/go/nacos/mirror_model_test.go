@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nacos
+
+import (
+	"fmt"
+	"math/rand"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"datum.dev/tests/must"
+)
+
+const mirroredServices = 6
+
+// rotationOf describes the instances that consumers get. A limit of requests does not count its calls.
+func rotationOf(t *testing.T, web HTTP) string {
+	var all []string
+	for number := range mirroredServices {
+		var list service
+		must.Succeed(t, web.JSON("GET", instancePath+"/list",
+			url.Values{"serviceName": {numberedService(number)}, "mirror": {"true"}}, &list))
+		for _, one := range list.Hosts {
+			all = append(all, fmt.Sprintln(number, one.IP, one.Weight, one.Ephemeral, one.Metadata["version"]))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "")
+}
+
+// changeAtRandom acts as a provider or an operator, on the side that the provider has.
+func changeAtRandom(t *testing.T, random *rand.Rand, sides [2]HTTP) {
+	side, number := random.Intn(2), random.Intn(mirroredServices)
+	change := url.Values{"serviceName": {numberedService(number)}, "port": {"80"}, "clusterName": {"DEFAULT"},
+		"ip": {fmt.Sprint("side", side, "-", random.Intn(2))}, "ephemeral": {fmt.Sprint(number%2 == 0)}}
+	method := []string{"POST", "POST", "PATCH", "PATCH", "DELETE"}[random.Intn(5)]
+	switch {
+	case method == "POST":
+		change.Set("metadata", fmt.Sprint("preserved.heart.beat.timeout=900000,preserved.ip.delete.timeout=900000,version=", random.Intn(9)))
+	case method == "PATCH" && random.Intn(3) == 0:
+		change.Set("weight", fmt.Sprint(1+random.Intn(3)))
+	case method == "PATCH":
+		change.Set("enabled", fmt.Sprint(random.Intn(2) == 0))
+	}
+	t.Log(side, method, change.Encode())
+	must.Happen(t, "the change", func() bool {
+		_, err := sides[side].Call(method, instancePath, change, nil)
+		return err == nil || CodeOf(err) == 404
+	})
+}
+
+// The side of an instance is the oracle for the other side.
+func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
+	t.Parallel()
+	for seed, limit := range []int{0, 0, 10} {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			to, client := startOne(t)
+			sides := [2]HTTP{{Address: Start(t, 1).Member(0).NacosAddress}, to}
+			if limit > 0 {
+				setLimit(t, client, fmt.Sprint("--requests=", limit))
+			}
+			mirror := startMirror(t, sides[0].Address, to.Address)
+			random := rand.New(rand.NewSource(int64(seed)))
+			for range 12 {
+				for range 20 {
+					changeAtRandom(t, random, sides)
+					time.Sleep(time.Duration(random.Intn(100)) * time.Millisecond)
+				}
+				if random.Intn(3) == 0 {
+					t.Log("restart")
+					must.Succeed(t, mirror.Kill9())
+					must.Succeed(t, mirror.Launch())
+				}
+				var lists [2]string
+				defer func() {
+					if t.Failed() && lists[0] != lists[1] {
+						t.Logf("Nacos lists\n%sDatum lists\n%s%s", lists[0], lists[1], mirror.Log())
+					}
+				}()
+				must.Happen(t, "both sides list the same", func() bool {
+					lists = [2]string{rotationOf(t, sides[0]), rotationOf(t, sides[1])}
+					return lists[0] == lists[1]
+				})
+			}
+		})
+	}
+}
