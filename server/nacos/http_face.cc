@@ -23,6 +23,9 @@ namespace {
 // A body is decoded, encoded as a command, and kept for another attempt.
 constexpr size_t kCopiesOfBody = 4;
 
+constexpr const char* kRoutesOfMirror[] = {"/ns/service/list", "/ns/service", "/ns/instance/list",
+                                           "/ns/instance", "/ns/catalog/instances"};
+
 constexpr char kCodesPayload[] = "datum/nacos-codes";
 
 // The HTTP status, and the code of v2 and v3.
@@ -111,7 +114,9 @@ Counting CountingOf(const HttpRequest& request) {
   if (request.path().starts_with("/nacos/prometheus")) return Counting::kFirstCall;
   if (!absl::StrContains(request.path(), "/ns/")) return Counting::kEachCall;
   // A mirror polls where other clients subscribe. Its lists must leave the limit to its changes.
-  const bool polls = request.IsOfMirror() && request.exchange().request().method == "GET";
+  const auto is_route = [&](const char* end) { return request.path().ends_with(end); };
+  const bool polls = request.IsOfMirror() && request.exchange().request().method == "GET" &&
+                     std::ranges::any_of(kRoutesOfMirror, is_route);
   return polls ? Counting::kNoCall : Counting::kFirstCall;
 }
 

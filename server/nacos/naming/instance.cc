@@ -170,6 +170,7 @@ std::string Overlay::Encode() const {
     const bool is_time = entry.first == kBeatTimeoutName || entry.first == kDeleteTimeoutName;
     return entry.first.starts_with(kCopyMark) || (is_time && metadata.contains(kCopyMark));
   });
+  if (!weight && !enabled && own.empty()) return "";
   return json.Raw("metadata", EncodeMetadata(own)).Finish();
 }
 

@@ -111,6 +111,7 @@ struct Instance {
 
 struct Overlay {
   static Overlay Decode(std::string_view value);
+  // Empty if it changes nothing, because it then needs no key.
   std::string Encode() const;
   void ApplyTo(Instance* instance) const;
 

@@ -114,8 +114,7 @@ absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& servi
     instance.metadata = std::move(own);
   }
   keys->persistent = instance.Encode(service);
-  const bool is_empty = !overlay.weight && !overlay.enabled && overlay.metadata.empty();
-  keys->overlay = has_overlays && !is_empty ? overlay.Encode() : "";
+  keys->overlay = has_overlays ? overlay.Encode() : "";
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -23,9 +24,12 @@ absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
   folder.set_separator("/");
   folder.set_limit(1000);
   std::vector<std::string> found;
+  // A limit of requests counts a list once.
+  Room room = Room::kQuota;
   do {
     ASSIGN_OR_RETURN(const auto page,
-                     client.Ask<datum::console::FolderResponse>(kFolderMethod, folder));
+                     client.Ask<datum::console::FolderResponse>(
+                         kFolderMethod, folder, std::exchange(room, Room::kUncounted)));
     for (const auto& entry : page.entries()) {
       if (entry.is_folder()) found.push_back(entry.key());
     }
@@ -37,7 +41,7 @@ absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
     probe.set_key(folder.prefix());
     probe.set_range_end(EndOfTopic(probe.key()));
     probe.set_count_only(true);
-    RETURN_IF_ERROR(client.Ask<etcdserverpb::RangeResponse>(kRangeMethod, probe).status());
+    RETURN_IF_ERROR(client.Ask<etcdserverpb::RangeResponse>(kRangeMethod, probe, room).status());
   }
   return found;
 }

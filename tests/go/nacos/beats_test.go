@@ -96,6 +96,10 @@ func TestALimitCountsEachRequestOfTheRegistryOnce(t *testing.T) {
 			})
 		}
 	}
+	connection := Connect(t, web.Address, clientIP)
+	must.Happen(t, "a list by gRPC", func() bool {
+		return connection.Call("ServiceListRequest", Fields{"groupName": "empty", "pageNo": 1, "pageSize": 9}, nil) == nil
+	})
 }
 
 func TestALimitOfRequestsStopsNoBeat(t *testing.T) {
