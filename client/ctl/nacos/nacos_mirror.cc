@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -31,11 +32,37 @@ struct NacosMirrorArguments {
 
 constexpr base::Duration kMirrorPause = std::chrono::milliseconds(500);
 constexpr base::Duration kMirrorBeatPause = std::chrono::seconds(10);
+// Further warnings wait for the next round.
+constexpr size_t kNewsOfRoundMax = 5;
 
 // Like "host:8848".
 std::string SourceOfUrl(const std::string& url) {
   const std::string rest = url.substr(url.find("//") + 2);
   return std::string(absl::StripSuffix(absl::StripSuffix(rest, "/"), "/nacos"));
+}
+
+// Prints the lines of this round that are not in `shown`, which has those of the last one.
+void ShowNews(const MirrorRound& round, std::set<std::string>* shown) {
+  std::vector<std::string> lines;
+  lines.reserve(round.failures.size());
+  for (const absl::Status& failure : round.failures)
+    lines.push_back(absl::StrCat("Warning: ", failure.message()));
+  if (round.failures.empty()) {
+    const bool has_none = round.copies[0] + round.copies[1] == 0;
+    lines = {absl::StrCat("In step: Datum has ", round.copies[1],
+                          " copies of instances, and Nacos has ", round.copies[0],
+                          has_none ? ". If you expect some, check --namespace and --group" : "")};
+  }
+  const std::set<std::string> earlier = std::exchange(*shown, {});
+  size_t printed = 0;
+  for (const std::string& line : lines) {
+    // A warning says how long the call took, which is no news.
+    const std::string news = line.substr(0, line.find(" after "));
+    if (!earlier.contains(news) && printed == kNewsOfRoundMax) continue;
+    if (!shown->insert(news).second || earlier.contains(news)) continue;
+    ++printed;
+    (round.failures.empty() ? std::cout : std::cerr) << base::Printable(line) << "\n" << std::flush;
+  }
 }
 
 Exit RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
@@ -48,30 +75,23 @@ Exit RunNacosMirror(Command* command, const NacosMirrorArguments& wanted) {
                     wanted.namespace_id, SourceOfUrl(std::ranges::min(wanted.datum_urls)));
   const base::SystemClock clock;
   MirrorMemory memory;
-  std::string shown;
+  std::set<std::string> shown;
+  RoundPlan plan;
   bool is_first = true;
   bool has_noted = false;
   for (base::TimePoint beat_at = clock.Now();; base::Pause(kMirrorPause)) {
-    const bool beats = clock.Now() >= beat_at;
-    if (beats) beat_at = clock.Now() + kMirrorBeatPause;
-    const MirrorRound round = MirrorOnce({&old_side, &new_side}, wanted.groups, beats, &memory);
-    if (std::exchange(is_first, false) && absl::IsPermissionDenied(round.failure))
-      return round.failure;
+    plan.beats = clock.Now() >= beat_at;
+    if (plan.beats) beat_at = clock.Now() + kMirrorBeatPause;
+    const MirrorRound round = MirrorOnce({&old_side, &new_side}, wanted.groups, plan, &memory);
+    plan.shuffles = std::ranges::any_of(round.failures, absl::IsResourceExhausted);
+    if (std::exchange(is_first, false) && !round.failures.empty() &&
+        absl::IsPermissionDenied(round.failures.front()))
+      return round.failures.front();
     if (round.left_alone > 0 && !std::exchange(has_noted, true)) {
       std::cerr << "Note: " << round.left_alone << " persistent copies do not name this mirror's "
                 << "source in their metadata `datum.mirror.source`. They stay as they are.\n";
     }
-    if (round.failure.ok() && round.changes > 0) continue;
-    std::string line = round.failure.ok()
-                           ? absl::StrCat("In step: Datum has ", round.copies[1],
-                                          " copies of instances, and Nacos has ", round.copies[0])
-                           : absl::StrCat("Warning: ", round.failure.message());
-    if (round.failure.ok() && round.copies[0] + round.copies[1] == 0)
-      line += ". If you expect some, check --namespace and --group";
-    // A warning says how long the call took, which is no news.
-    const std::string news = line.substr(0, line.find(" after "));
-    if (std::exchange(shown, news) != news)
-      (round.failure.ok() ? std::cout : std::cerr) << base::Printable(line) << "\n" << std::flush;
+    if (!round.failures.empty() || round.changes == 0) ShowNews(round, &shown);
   }
 }
 

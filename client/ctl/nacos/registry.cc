@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
@@ -19,11 +20,15 @@ constexpr char kInstancePath[] = "/v1/ns/instance";
 constexpr char kV3InstancePath[] = "/v3/admin/ns/instance";
 
 void AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances,
-                  absl::Status* left_out) {
+                  std::vector<absl::Status>* left_out) {
   for (const Json& host : hosts.children) {
     absl::StatusOr<Registry::Instance> instance = Registry::Instance::Of(host);
-    left_out->Update(instance.status());
-    if (!instance.ok()) continue;
+    if (!instance.ok()) {
+      Registry::Instance named = {.ip = host["ip"].text, .cluster = host["clusterName"].text};
+      if (!absl::SimpleAtoi(host["port"].text, &named.port)) named.port = 0;
+      left_out->push_back(AboutInstance(named, instance.status()));
+      continue;
+    }
     server::nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
     if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
       metadata[kOfflineMark] = kByItself;
@@ -48,6 +53,11 @@ http_client::Query AddressOfCopy(const std::string& service, const Registry::Ins
 }
 
 }  // namespace
+
+absl::Status AboutInstance(const Registry::Instance& instance, const absl::Status& failure) {
+  return {failure.code(), absl::StrCat(instance.UrlHost(), ":", instance.port, " in the cluster ",
+                                       instance.cluster, ": ", failure.message())};
+}
 
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
                                            const char* v3_path, Query query) {
@@ -115,8 +125,8 @@ absl::StatusOr<std::set<std::string>> Registry::ServicesOfVersion(const std::str
 }
 
 // Nacos's lists for operators have one cluster each.
-absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std::string& service,
-                                                                       absl::Status* left_out) {
+absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(
+    const std::string& service, std::vector<absl::Status>* left_out) {
   std::vector<Instance> instances;
   const auto found =
       Get("/v1/ns/service", "clusters", "/v3/admin/ns/service", {{"serviceName", service}});
@@ -138,8 +148,8 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::AllInstances(const std
   return instances;
 }
 
-absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(const std::string& service,
-                                                                    absl::Status* left_out) {
+absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(
+    const std::string& service, std::vector<absl::Status>* left_out) {
   auto all = AllInstances(service, left_out);
   // A cluster may just have lost its last instance.
   if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service, left_out) : all;
@@ -165,10 +175,11 @@ absl::Status Registry::Register(const std::string& service, const Instance& inst
                 {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
   absl::Status sent = Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
   if (is_datum() || !absl::IsInvalidArgument(sent)) return sent;
-  return absl::InvalidArgumentError(
-      absl::StrCat(sent.message(),
-                   ". Nacos takes 1024 characters of metadata, with the marks of a copy, and no "
-                   "service with both ephemeral and persistent instances"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      sent.message(),
+      ". Nacos takes 1024 characters of metadata, with the marks of a copy, no space or Chinese "
+      "character in the name of a service, only letters, digits and - in that of a cluster, and no "
+      "service with both ephemeral and persistent instances"));
 }
 
 absl::Status Registry::Beat(const std::string& service, const Instance& instance) {

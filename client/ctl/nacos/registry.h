@@ -27,6 +27,9 @@ inline constexpr char kOfflineMark[] = "datum.mirror.offline";
 inline constexpr char kByItself[] = "itself";
 using server::nacos::kCopyMark;
 
+// `failure` with the instance in its text.
+absl::Status AboutInstance(const server::nacos::Instance& instance, const absl::Status& failure);
+
 class Registry {
  public:
   using Instance = server::nacos::Instance;
@@ -42,9 +45,9 @@ class Registry {
   // Each as GROUP@@NAME. It finds out the version, so no other call may run meanwhile.
   absl::StatusOr<std::set<std::string>> Services(const std::string& group);
   // Lacks the disabled ones if the server has no list for operators. Also lacks those that Datum
-  // would refuse, and puts the first such error into `left_out`.
+  // would refuse, and adds their errors to `left_out`.
   absl::StatusOr<std::vector<Instance>> Instances(const std::string& service,
-                                                  absl::Status* left_out);
+                                                  std::vector<absl::Status>* left_out);
 
   // Finds a disabled one too. Errors: also NotFound.
   absl::Status Find(const std::string& service, const Instance& instance);
@@ -75,7 +78,7 @@ class Registry {
                                           const char* v3_path, Query query);
   absl::StatusOr<std::set<std::string>> ServicesOfVersion(const std::string& group);
   absl::StatusOr<std::vector<Instance>> AllInstances(const std::string& service,
-                                                     absl::Status* left_out);
+                                                     std::vector<absl::Status>* left_out);
 
   NacosHttp http_;
   const std::string namespace_id_;

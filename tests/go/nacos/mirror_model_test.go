@@ -14,17 +14,17 @@ import (
 	"datum.dev/tests/must"
 )
 
-const mirroredServices = 6
+var mirroredServices = []string{"s0", "s1", "s2", "s3", "s4", "s5"}
 
 // rotationOf describes the instances that consumers get. A limit of requests does not count its calls.
-func rotationOf(t *testing.T, web HTTP) string {
+func rotationOf(t *testing.T, web HTTP, services ...string) string {
 	var all []string
-	for number := range mirroredServices {
+	for _, name := range services {
 		var list service
 		must.Succeed(t, web.JSON("GET", instancePath+"/list",
-			url.Values{"serviceName": {numberedService(number)}, "mirror": {"true"}}, &list))
+			url.Values{"serviceName": {name}, "mirror": {"true"}}, &list))
 		for _, one := range list.Hosts {
-			all = append(all, fmt.Sprintln(number, one.IP, one.Weight, one.Ephemeral, one.Metadata["version"]))
+			all = append(all, fmt.Sprintln(name, one.IP, one.Weight, one.Ephemeral, one.Metadata["version"]))
 		}
 	}
 	slices.Sort(all)
@@ -33,8 +33,8 @@ func rotationOf(t *testing.T, web HTTP) string {
 
 // changeAtRandom acts as a provider or an operator, on the side that the provider has.
 func changeAtRandom(t *testing.T, random *rand.Rand, sides [2]HTTP) {
-	side, number := random.Intn(2), random.Intn(mirroredServices)
-	change := url.Values{"serviceName": {numberedService(number)}, "port": {"80"}, "clusterName": {"DEFAULT"},
+	side, number := random.Intn(2), random.Intn(len(mirroredServices))
+	change := url.Values{"serviceName": {mirroredServices[number]}, "port": {"80"}, "clusterName": {"DEFAULT"},
 		"ip": {fmt.Sprint("side", side, "-", random.Intn(2))}, "ephemeral": {fmt.Sprint(number%2 == 0)}}
 	method := []string{"POST", "POST", "PATCH", "PATCH", "DELETE"}[random.Intn(5)]
 	switch {
@@ -81,7 +81,7 @@ func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 					}
 				}()
 				must.Happen(t, "both sides list the same", func() bool {
-					lists = [2]string{rotationOf(t, sides[0]), rotationOf(t, sides[1])}
+					lists = [2]string{rotationOf(t, sides[0], mirroredServices...), rotationOf(t, sides[1], mirroredServices...)}
 					return lists[0] == lists[1]
 				})
 			}

@@ -175,7 +175,7 @@ func TestTheMirrorLeavesOutOnlyTheInstanceThatDatumRefuses(t *testing.T) {
 	web := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
 	mirror := startMirror(t, source.Listener.Addr().String(), web.Address)
 	awaitInstances(t, web, "a:80")
-	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "metadata") })
+	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "odd:80") })
 }
 
 func TestTheMirrorSparesAPersistentProviderThatOvertakesItsCall(t *testing.T) {
@@ -263,4 +263,58 @@ func TestACopyOutlastsAChangeThatHasNoRoom(t *testing.T) {
 	must.Happen(t, "the mirror warns", func() bool { return strings.Contains(mirror.Log(), "429") })
 	time.Sleep(65 * time.Second)
 	wantInstances(t, to.Address, "a:80")
+}
+
+func TestWithoutRoomACopyStillLeavesTheRotation(t *testing.T) {
+	to, client := startOne(t)
+	from := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	for _, ip := range []string{"offline", "leaves", "stays"} {
+		must.Succeed(t, changeByHTTP(from, "POST", ip, "ephemeral=false"))
+	}
+	mirror := startMirror(t, from.Address, to.Address)
+	awaitInstances(t, to, "leaves:80 offline:80 stays:80")
+	must.Succeed(t, mirror.Kill9())
+	setLimit(t, client, "--bytes=1")
+	must.Succeed(t, errors.Join(changeByHTTP(from, "PATCH", "offline", "ephemeral=false&enabled=false"),
+		changeByHTTP(from, "DELETE", "leaves", "ephemeral=false"), mirror.Launch()))
+	awaitInstances(t, to, "stays:80")
+}
+
+func TestRefusedAndEditedCopiesLeaveALimitToTheOtherChanges(t *testing.T) {
+	for _, limit := range []string{"--keys=1000", "--keys=1"} {
+		t.Run(limit, func(t *testing.T) {
+			to, client := startOne(t)
+			from := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+			register := func(prefix string) {
+				for i := range 20 {
+					must.Succeed(t, changeByHTTP(from, "POST", fmt.Sprint(prefix, i), "ephemeral=false"))
+				}
+			}
+			register("edited")
+			startMirror(t, from.Address, to.Address)
+			must.Happen(t, "the copies", func() bool { return len(listed(t, to).Hosts) == 20 })
+			must.Return[Response](t)(to.Call("PUT", instancePath+"/metadata/batch",
+				url.Values{"serviceName": {"orders"}, "metadata": {"by=operator"}}, nil))
+			administer(t, client, "limit", "set", "few", "--prefix=/nacos/", "--requests=5", limit)
+			register("new")
+			must.Succeed(t, changeByHTTP(from, "DELETE", "edited9", "ephemeral=false"))
+			must.Happen(t, "the copy leaves", func() bool { return !strings.Contains(rotationOf(t, to, "orders"), "edited9") })
+		})
+	}
+}
+
+func TestTheMirrorGivesNacosAnAddressInOnlyOneCluster(t *testing.T) {
+	datum, _ := startOne(t)
+	nacos := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, errors.Join(changeByHTTP(nacos, "POST", "moves", "ephemeral=false&clusterName=A"),
+		changeByHTTP(datum, "POST", "moves", "ephemeral=false&clusterName=B"),
+		changeByHTTP(datum, "POST", "twice", "ephemeral=false&clusterName=A"),
+		changeByHTTP(datum, "POST", "twice", "ephemeral=false&clusterName=B")))
+	mirror := startMirror(t, nacos.Address, datum.Address)
+	must.Happen(t, "both warnings", func() bool { return strings.Count(mirror.Log(), "in only one cluster") == 2 })
+	wantInstances(t, nacos.Address, "moves:80 twice:80")
+	must.Succeed(t, errors.Join(changeByHTTP(nacos, "DELETE", "moves", "ephemeral=false&clusterName=A"),
+		changeByHTTP(datum, "DELETE", "twice", "ephemeral=false&clusterName=A")))
+	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	wantInstances(t, nacos.Address, "moves:80 twice:80")
 }

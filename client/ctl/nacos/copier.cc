@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/nacos/copier.h"
+
+#include <algorithm>
+#include <random>
+
+#include "absl/strings/str_cat.h"
+#include "base/random.h"
+#include "base/status.h"
+
+namespace client {
+namespace {
+
+using Instance = Registry::Instance;
+using server::nacos::kStandInMark;
+using ByAddress = std::map<std::string, Instance>;
+
+constexpr char kSourceMark[] = "datum.mirror.source";
+// Nacos's lists show a change only after a round or two.
+constexpr int kRoundsToSettle = 3;
+
+bool IsCopy(const Instance& instance) { return instance.metadata.contains(kCopyMark); }
+
+// Copies of release 0.3 name no source. A persistent one may be the only record of its instance.
+bool IsCopyFrom(const std::string& source, const Instance& copy) {
+  const auto named = copy.metadata.find(kSourceMark);
+  return named == copy.metadata.end() ? copy.ephemeral : named->second == source;
+}
+
+// Its provider may have moved without a deregistration, and must not wait until it expires.
+bool IsSilent(const Instance& one) {
+  return !IsCopy(one) && one.ephemeral && !one.healthy && one.enabled;
+}
+
+Instance CopyOf(Instance instance, const std::string& source) {
+  instance.metadata[kCopyMark] = "true";
+  instance.metadata[kSourceMark] = source;
+  if (!instance.enabled) instance.metadata.emplace(kOfflineMark, "true");
+  if (!instance.ephemeral) return instance;
+  // Time to restart the mirror.
+  instance.metadata[server::nacos::kBeatTimeoutName] =
+      instance.metadata[server::nacos::kDeleteTimeoutName] = "60000";
+  instance.metadata.erase(server::nacos::kBeatIntervalName);
+  return instance;
+}
+
+struct Copier : CopyTask {
+  size_t Run(const std::vector<Instance>& originals, bool is_whole,
+             const std::vector<Instance>& present) const {
+    ByAddress wanted;
+    ByAddress copies;
+    for (const bool enabled : {true, false}) {
+      for (const Instance& one : originals) {
+        if (one.healthy && one.enabled == enabled && !IsCopy(one))
+          wanted.emplace(one.Address(), CopyOf(one, source));
+      }
+    }
+    for (const Instance& one : present) {
+      if (!IsCopy(one)) continue;
+      copies.emplace(one.Address(), one);
+      if (!is_whole && IsCopyFrom(source, one)) wanted.emplace(one.Address(), one);
+    }
+    for (const Instance& one : present) {
+      const auto twin = wanted.find(one.Address());
+      if (twin != wanted.end() && (IsSilent(one) || one.metadata.contains(kStandInMark))) {
+        copies.emplace(one.Address(), one);
+        if (to.is_datum()) twin->second.metadata[kStandInMark] = "true";
+      } else if (!IsCopy(one)) {
+        const bool has_twin = wanted.erase(one.Address()) > 0;
+        Known(one).has_own_switch = !one.enabled && (has_twin || Known(one).has_own_switch);
+        Note(one, Receive(one));
+      }
+    }
+    if (!to.is_datum()) KeepOneCluster(present, &wanted);
+    // Each is a wanted copy and its listed one. New copies come first, so that the list is not
+    // empty in between.
+    std::vector<std::pair<const Instance*, const Instance*>> steps;
+    for (const auto& [address, copy] : wanted)
+      steps.emplace_back(&copy, copies.contains(address) ? &copies.at(address) : nullptr);
+    for (const auto& [address, old] : copies) {
+      if (!wanted.contains(address)) steps.emplace_back(nullptr, &old);
+    }
+    if (plan.shuffles) std::ranges::shuffle(steps, std::mt19937_64(base::EntropySeed()));
+    for (const auto& [copy, old] : steps)
+      copy != nullptr ? Note(*copy, Keep(*copy, old)) : Note(*old, Drop(*old));
+    for (auto& [address, one] : known) {
+      one.was_wanted = wanted.contains(address);
+      if (one.was_wanted || !copies.contains(address)) one.orphan_rounds = 0;
+    }
+    return wanted.size();
+  }
+
+  // By HTTP, Nacos finds an instance by its ip and port alone. So a copy would replace the instance
+  // in another cluster, and so would its end.
+  void KeepOneCluster(const std::vector<Instance>& present, ByAddress* wanted) const {
+    std::map<std::pair<std::string, int>, std::string> clusters;
+    const auto claim = [&](const Instance& one) {
+      return clusters.emplace(std::pair(one.ip, one.port), one.cluster).first->second ==
+             one.cluster;
+    };
+    for (const Instance& one : present) {
+      if (!IsOwn(one) && !IsSilent(one)) claim(one);
+    }
+    for (const auto& [address, copy] : *wanted) {
+      if (copy.enabled) claim(copy);
+    }
+    std::erase_if(*wanted, [&](const auto& one) {
+      if (claim(one.second)) return false;
+      Note(one.second,
+           absl::AlreadyExistsError("Nacos can have this ip and port in only one cluster"));
+      return true;
+    });
+    // The copy in its new cluster replaces it. Drop waits until the list shows that.
+    for (const Instance& one : present) {
+      if (IsOwn(one) && !claim(one)) Known(one).was_wanted = false;
+    }
+  }
+
+  bool IsOwn(const Instance& one) const { return IsCopy(one) && IsCopyFrom(source, one); }
+
+  void Note(const Instance& instance, const absl::Status& status) const {
+    if (!status.ok()) outcome.failures.push_back(AboutInstance(instance, status));
+  }
+
+  KnownAddress& Known(const Instance& instance) const {
+    KnownAddress& address = known[instance.Address()];
+    address.seen_at = base::SystemClock().Now();
+    return address;
+  }
+
+  // Nacos does not say whether a weight is the operator's. So only an instance that arrives with
+  // another one gets it.
+  absl::Status Receive(const Instance& real) const {
+    KnownAddress& address = Known(real);
+    std::optional<double> weight;
+    std::optional<bool> enabled;
+    if (address.weight != 1 && address.weight != real.weight) weight = address.weight;
+    if (address.arrives_offline && !address.is_switched_off && real.enabled) enabled = false;
+    if (weight || enabled) RETURN_IF_ERROR(to.Override(service, real, weight, enabled));
+    address.weight.reset();
+    address.sent.reset();
+    address.arrives_offline = false;
+    address.is_switched_off = false;
+    return absl::OkStatus();
+  }
+
+  // `old` is null if no copy is listed.
+  absl::Status Keep(const Instance& copy, const Instance* old) const {
+    KnownAddress& address = Known(copy);
+    if (old != nullptr && !IsCopyFrom(source, *old) && address.was_taken) return absl::OkStatus();
+    const bool was_new =
+        std::exchange(address.is_new, old == nullptr && (address.is_new || !address.weight));
+    address.weight = copy.weight;
+    const bool is_offline = copy.metadata.contains(kOfflineMark);
+    address.arrives_offline = is_offline && copy.metadata.at(kOfflineMark) != kByItself;
+    const bool was_offline = old != nullptr && old->metadata.contains(kOfflineMark);
+    // A switch from before a restart of the mirror shows only when the copy itself is online.
+    if (was_new && old != nullptr && !old->enabled && !was_offline && !address.has_own_switch)
+      address.is_switched_off = true;
+    if (was_offline && !is_offline) {
+      address.is_new = true;
+      address.has_own_switch = false;
+    }
+    const bool has_other_weight = old != nullptr && old->weight != copy.weight;
+    address.other_weight_rounds = has_other_weight ? address.other_weight_rounds + 1 : 0;
+    // A server without a list for operators hides a copy that is offline.
+    const bool exists = old != nullptr || to.Find(service, copy).ok();
+    const Instance& present = old != nullptr ? *old : copy;
+    // The beat comes first, so that a refused change costs no provider its copy.
+    if (plan.beats && exists && present.ephemeral && IsCopy(present))
+      Note(present, to.Beat(service, present));
+    const bool differs = has_other_weight || present.metadata != copy.metadata;
+    if (!exists ||
+        (differs && (plan.beats || address.sent != std::pair(copy.weight, copy.metadata)))) {
+      RETURN_IF_ERROR(Send(copy, old));
+      if (old != nullptr && old->ephemeral != copy.ephemeral && IsOwn(*old))
+        return to.Deregister(service, *old);
+      address.sent.emplace(copy.weight, copy.metadata);
+      // Nacos does not know a new copy at once.
+      if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
+    }
+    // The operator's switch also holds for the instance itself, from the moment that it arrives.
+    if (address.is_switched_off != is_offline && ((to.is_datum() && address.arrives_offline) ||
+                                                  !is_offline || (was_offline && old->enabled))) {
+      RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !is_offline));
+      address.is_switched_off = is_offline;
+    } else if (old != nullptr && address.other_weight_rounds > kRoundsToSettle) {
+      RETURN_IF_ERROR(to.Override(service, *old, copy.weight, std::nullopt));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Send(const Instance& copy, const Instance* old) const {
+    outcome.changes += old != nullptr ? 0 : 1;
+    absl::Status sent = to.Register(service, copy);
+    Known(copy).was_taken |= sent.ok();
+    // A provider that is offline must get no calls, and the end of its copy needs no room.
+    if (!sent.ok() && !copy.enabled && old != nullptr && IsOwn(*old) &&
+        !old->metadata.contains(kOfflineMark))
+      Note(*old, to.Deregister(service, *old));
+    return sent;
+  }
+
+  // A console saves all metadata of an edited copy as the operator's. The mark then sticks to the
+  // address, and a real instance that moves there looks like a copy. So one that we did not make
+  // loses the operator's mark first, and goes only if it still has a mark of its own.
+  absl::Status Drop(const Instance& copy) const {
+    if (!IsCopyFrom(source, copy)) {
+      outcome.left_alone += copy.ephemeral ? 0 : 1;
+      return absl::OkStatus();
+    }
+    ++outcome.changes;
+    KnownAddress& address = Known(copy);
+    // Nacos gets the switch only now that the instance may be moving.
+    if (address.was_wanted && address.arrives_offline && !address.is_switched_off)
+      address.is_switched_off = to.Override(service, copy, std::nullopt, false).ok();
+    const int rounds = address.was_wanted ? 0 : address.orphan_rounds + 1;
+    if (rounds == kRoundsToSettle) {
+      const Instance marked = CopyOf({.enabled = false, .ephemeral = true}, source);
+      RETURN_IF_ERROR(to.DeleteOperatorMetadata(service, copy, marked.metadata));
+    } else if (rounds == 0 || rounds >= 2 * kRoundsToSettle) {
+      RETURN_IF_ERROR(to.Deregister(service, copy));
+    }
+    address.orphan_rounds = rounds;
+    return absl::OkStatus();
+  }
+};
+
+}  // namespace
+
+size_t CopyInstances(const CopyTask& task, const std::vector<Instance>& originals, bool is_whole,
+                     const std::vector<Instance>& present) {
+  return Copier{task}.Run(originals, is_whole, present);
+}
+
+}  // namespace client
