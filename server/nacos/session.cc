@@ -137,8 +137,9 @@ void Session::AddMissingRight(const std::string& user, const Need& need) {
   const std::lock_guard lock(mutex_);
   if (missing_rights_bytes_ > kMissingRightsBytesMax || !missing_rights_.emplace(user, need).second)
     return;
-  missing_rights_bytes_ +=
-      sizeof(*missing_rights_.begin()) + user.size() + need.key.size() + need.end.size();
+  missing_rights_bytes_ += sizeof(*missing_rights_.begin()) + user.size();
+  for (const auto& range : need.ranges)
+    missing_rights_bytes_ += sizeof range + range.first.size() + range.second.size();
   missing_rights_memory_.Set(missing_rights_bytes_);
   missing_at_ = 0;
 }
@@ -148,11 +149,12 @@ bool Session::MustStartAgain(const store::AuthView& rights) {
   if (must_start_again_) return true;
   const std::lock_guard lock(mutex_);
   const auto has_come = [&](const auto& missing) {
-    const auto& [user, need] = missing;
-    const store::Access access(rights, {.user = user});
-    return (need.writes ? access.CheckWrite(need.key, need.end)
-                        : access.CheckRead(need.key, need.end))
-        .ok();
+    const store::Access access(rights, {.user = missing.first});
+    return std::ranges::all_of(missing.second.ranges, [&](const auto& range) {
+      const auto& [key, end] = range;
+      return (missing.second.writes ? access.CheckWrite(key, end) : access.CheckRead(key, end))
+          .ok();
+    });
   };
   return std::exchange(missing_at_, rights.revision) != rights.revision &&
          std::ranges::any_of(missing_rights_, has_come);

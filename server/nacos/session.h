@@ -30,8 +30,8 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
  public:
   // The keys of a call.
   struct Need {
-    std::string key;
-    std::string end;
+    // Each is a key and an end.
+    std::vector<std::pair<std::string, std::string>> ranges;
     bool writes = false;
 
     auto operator<=>(const Need&) const = default;

@@ -56,20 +56,19 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
   return registration;
 }
 
-Session::Need NeedOf(const Registration& registration) {
-  const SessionValues& values = registration.values;
-  if (values.empty())
-    return {registration.prefix, EndOfTopic(registration.prefix), /*writes=*/true};
-  return {values.begin()->first, values.rbegin()->first + '\0', /*writes=*/true};
-}
-
 // Reads the request again, so that no registration must keep a copy for this rare case.
-void RenewEarlierLeases(const Grace& grace, const GrpcRequest& request, const ServiceId& service) {
+void OnRefusal(const Grace& grace, const GrpcRequest& request, const ServiceId& service,
+               const absl::Status& refusal, Session* session) {
   const Json& json = request.json();
   const auto registration = request["type"] == "registerInstance"
                                 ? RegistrationOf(service, {&json["instance"], 1})
                                 : RegistrationOf(service, json["instances"].children);
-  if (registration.ok()) grace.RenewSessions(registration->values);
+  const SessionValues values = registration.ok() ? registration->values : SessionValues();
+  Session::Need need = {.writes = true};
+  for (const auto& [key, value] : values) need.ranges.emplace_back(key, "");
+  if (values.empty()) need.ranges.emplace_back(service.Prefix(), EndOfTopic(service.Prefix()));
+  session->NoteFailure(request.client(), refusal, need);
+  if (grace.Excuses(request.client(), refusal)) grace.RenewSessions(values);
 }
 
 absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_persistent,
@@ -106,17 +105,16 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     registration.left_key = named->Key(service) + kSessionSuffix;
   }
   registration.client = request->client().shared_from_this();
-  routes->AwaitSession(
-      request, [naming, service, registration = std::move(registration)](
-                   const Message& asked, const std::shared_ptr<Session>& session) mutable {
-        registration.done = [=, need = NeedOf(registration)](const absl::Status& status) {
-          session->NoteFailure(asked->client(), status, need);
-          if (naming->grace.Excuses(asked->client(), status))
-            RenewEarlierLeases(naming->grace, *asked, service);
-          AnswerWithType(asked)(status);
-        };
-        naming->registrar.Change(session, std::move(registration));
-      });
+  routes->AwaitSession(request,
+                       [naming, service, registration = std::move(registration)](
+                           const Message& asked, const std::shared_ptr<Session>& session) mutable {
+                         registration.done = [=](const absl::Status& status) {
+                           if (IsRefusal(status))
+                             OnRefusal(naming->grace, *asked, service, status, session.get());
+                           AnswerWithType(asked)(status);
+                         };
+                         naming->registrar.Change(session, std::move(registration));
+                       });
   return absl::OkStatus();
 }
 
@@ -133,7 +131,7 @@ void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Ses
       [request, session, prefix = wish == Subscriptions::Wish::kSubscribe ? service->Prefix() : ""](
           const absl::StatusOr<std::string>& info) {
         if (!info.ok() && !prefix.empty())
-          session->NoteFailure(request->client(), info.status(), {prefix, EndOfTopic(prefix)});
+          session->NoteFailure(request->client(), info.status(), {{{prefix, EndOfTopic(prefix)}}});
         if (!info.ok()) return request->AnswerRepeatable(info.status());
         JsonObject json;
         json.Raw("serviceInfo", *info);

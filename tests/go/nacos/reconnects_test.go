@@ -44,6 +44,9 @@ func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.
 	bystander, withoutRight := connect(team.Token), connect(team.Token)
 	wantCode(t, "register", bystander.Register("other", At("a", nil)), 403)
 	wantCode(t, "register", withoutRight.Register("orders", At("a", nil)), 403)
+	batch, far := connect(team.Token), At("a", nil)
+	far["clusterName"] = "far"
+	wantCode(t, "batch", batch.Register("orders", At("a", nil), far), 403)
 	provider, consumer := connect("old"), connect("old")
 	wantCode(t, "register", provider.Register("orders", At("a", nil)), 403)
 	wantCode(t, "subscribe", consumer.Call("SubscribeServiceRequest", Fields{"serviceName": "orders", "subscribe": true}, nil), 403)
@@ -62,6 +65,9 @@ func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.
 	must.Succeed(t, withoutRight.Call("HealthCheckRequest", Fields{}, nil))
 	grantServices(t, root, "public/DEFAULT_GROUP/orders/DEFAULT#")
 	awaitEnd("client that has got its right", withoutRight)
+	must.Succeed(t, batch.Call("HealthCheckRequest", Fields{}, nil))
+	grantServices(t, root, "public/DEFAULT_GROUP/orders/far#")
+	awaitEnd("client that has got a right for each cluster", batch)
 	must.Succeed(t, bystander.Call("HealthCheckRequest", Fields{}, nil))
 }
 
