@@ -2,21 +2,16 @@
 
 #include "client/ctl/nacos/copier.h"
 
-#include <algorithm>
-#include <random>
-
 #include "absl/strings/str_cat.h"
-#include "base/random.h"
 #include "base/status.h"
 
 namespace client {
 namespace {
 
 using Instance = Registry::Instance;
-using server::nacos::kStandInMark;
+using server::nacos::kSourceMark;
 using ByAddress = std::map<std::string, Instance>;
 
-constexpr char kSourceMark[] = "datum.mirror.source";
 // Nacos's lists show a change only after a round or two.
 constexpr int kRoundsToSettle = 3;
 
@@ -62,10 +57,8 @@ struct Copier : CopyTask {
       if (!is_whole && IsCopyFrom(source, one)) wanted.emplace(one.Address(), one);
     }
     for (const Instance& one : present) {
-      const auto twin = wanted.find(one.Address());
-      if (twin != wanted.end() && (IsSilent(one) || one.metadata.contains(kStandInMark))) {
+      if (IsSilent(one) && wanted.contains(one.Address())) {
         copies.emplace(one.Address(), one);
-        if (to.is_datum()) twin->second.metadata[kStandInMark] = "true";
       } else if (!IsCopy(one)) {
         const bool has_twin = wanted.erase(one.Address()) > 0;
         Known(one).has_own_switch = !one.enabled && (has_twin || Known(one).has_own_switch);
@@ -81,7 +74,7 @@ struct Copier : CopyTask {
     for (const auto& [address, old] : copies) {
       if (!wanted.contains(address)) steps.emplace_back(nullptr, &old);
     }
-    if (plan.shuffles) std::ranges::shuffle(steps, std::mt19937_64(base::EntropySeed()));
+    plan.Order(&steps);
     for (const auto& [copy, old] : steps)
       copy != nullptr ? Note(*copy, Keep(*copy, old)) : Note(*old, Drop(*old));
     for (auto& [address, one] : known) {
@@ -101,6 +94,11 @@ struct Copier : CopyTask {
     };
     for (const Instance& one : present) {
       if (!IsOwn(one) && !IsSilent(one)) claim(one);
+    }
+    // Nacos may refuse the name of the other cluster, so a copy stays where it is.
+    for (const Instance& one : present) {
+      const auto copy = wanted->find(one.Address());
+      if (copy != wanted->end() && copy->second.enabled) claim(one);
     }
     for (const auto& [address, copy] : *wanted) {
       if (copy.enabled) claim(copy);
@@ -195,9 +193,10 @@ struct Copier : CopyTask {
     outcome.changes += old != nullptr ? 0 : 1;
     absl::Status sent = to.Register(service, copy);
     Known(copy).was_taken |= sent.ok();
-    // A provider that is offline must get no calls, and the end of its copy needs no room.
-    if (!sent.ok() && !copy.enabled && old != nullptr && IsOwn(*old) &&
-        !old->metadata.contains(kOfflineMark))
+    if (sent.ok() || old == nullptr || !IsOwn(*old)) return sent;
+    // This provider must get no more calls, and the end of its copy needs no room.
+    if ((!copy.enabled && !old->metadata.contains(kOfflineMark)) ||
+        (copy.weight == 0 && old->weight != 0))
       Note(*old, to.Deregister(service, *old));
     return sent;
   }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/random.h"
 #include "base/time.h"
 #include "client/ctl/nacos/registry.h"
 
@@ -43,6 +44,14 @@ struct KnownAddress {
 using KnownAddresses = std::map<std::string, KnownAddress>;
 
 struct RoundPlan {
+  template <typename Step>
+  void Order(std::vector<Step>* steps) const {
+    if (!shuffles) return;
+    base::Random random(base::EntropySeed());
+    for (size_t i = 1; i < steps->size(); ++i)
+      std::swap((*steps)[i], (*steps)[random.Below(i + 1)]);
+  }
+
   // Also renews the copies, and sends those again that are listed otherwise.
   bool beats = false;
   // Otherwise a limit of requests would refuse the same changes in each round.

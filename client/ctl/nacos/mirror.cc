@@ -6,7 +6,6 @@
 #include <atomic>
 #include <chrono>
 #include <mutex>
-#include <random>
 #include <set>
 #include <thread>
 #include <utility>
@@ -14,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
-#include "base/random.h"
 
 namespace client {
 namespace {
@@ -77,7 +75,7 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
   }
   ForgetOld(memory);
   std::vector<std::string> order(services.begin(), services.end());
-  if (plan.shuffles) std::ranges::shuffle(order, std::mt19937_64(base::EntropySeed()));
+  plan.Order(&order);
   std::mutex mutex;
   const auto work = [&] {
     for (std::unique_lock lock(mutex); !order.empty();) {

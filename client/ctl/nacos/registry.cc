@@ -62,7 +62,7 @@ absl::Status AboutInstance(const Registry::Instance& instance, const absl::Statu
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
                                            const char* v3_path, Query query) {
   query["namespaceId"] = namespace_id_;
-  if (is_datum()) query[server::nacos::kMirrorName] = "true";
+  query[server::nacos::kMirrorName] = "true";
   if (is_v3_ && query.contains("serviceName")) {
     std::tie(query["groupName"], query["serviceName"]) = std::pair<std::string, std::string>(
         absl::StrSplit(query["serviceName"], absl::MaxSplits("@@", 1)));

@@ -143,10 +143,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     RETURN_IF_ERROR(Read(caller));
     auto& [beat, healthy] = keys_;
     const absl::StatusOr<Instance> stored = Instance::Of(Json::Parse(beat.value).value_or(Json()));
-    // A mirror renews only its copies, and the instance behind a stand-in must register again.
+    // A mirror renews only its copies, and a provider that a copy has replaced must register again.
     const bool is_known = beat.lease != 0 && stored.ok() &&
                           (is_of_mirror_ ? stored->metadata.contains(kCopyMark)
-                                         : !stored->metadata.contains(kStandInMark));
+                                         : !stored->metadata.contains(kSourceMark));
     // An ephemeral twin would hide the persistent instance.
     if ((kind_ == BeatKind::kLight || is_persistent_) && !is_known)
       return absl::NotFoundError("no matched ip found");

@@ -37,8 +37,8 @@ inline constexpr char kEndsSwitchName[] = "endsSwitch";
 inline constexpr char kOnlyCopyName[] = "onlyCopy";
 // In the metadata of the instances that a mirror has copied.
 inline constexpr char kCopyMark[] = "datum.mirror";
-// In a copy that has replaced a silent instance. Only a mirror can renew it.
-inline constexpr char kStandInMark[] = "datum.mirror.standIn";
+// Names the source of a copy. Copies of release 0.3 lack it.
+inline constexpr char kSourceMark[] = "datum.mirror.source";
 // Python's client 1.0 registers there if the application names no cluster, and names none later.
 inline constexpr char kClusterOfPython[] = "None";
 

@@ -168,7 +168,9 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
                                      values.persistent_revision > values.beat_revision;
   const bool by_beats = !by_session && !values.beat.empty() && !has_become_persistent;
   const Overlay overlay = Overlay::Decode(values.overlay);
+  const Json beat = values.beat.empty() ? Json() : Json::Parse(values.beat).value_or(Json());
   Place place = {values.address, values.stamp, {}, values.beat_revision, values.revision};
+  if (!beat["metadata"][kCopyMark].name.empty()) place.beat_revision = 0;
   std::set<std::string> listed;
   size_t bytes = service_.json_bytes;
   const auto add = [&](const Json& one) {
@@ -189,7 +191,8 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
     const Json batch = Json::Parse(session).value_or(Json());
     std::ranges::for_each(batch.children, add);
   }
-  if (!by_session) add(Json::Parse(by_beats ? values.beat : values.persistent).value_or(Json()));
+  if (by_beats) add(beat);
+  if (!by_session && !by_beats) add(Json::Parse(values.persistent).value_or(Json()));
   const auto hide = [&](const std::string& value, bool is_ephemeral) {
     absl::StatusOr<Instance> copy = Instance::Of(Json::Parse(value).value_or(Json()));
     if (!copy.ok() || !copy->metadata.contains(kCopyMark) || place.hosts.empty()) return;

@@ -40,7 +40,7 @@ struct Place {
   // Equal if none of its keys has changed.
   size_t stamp = 0;
   std::vector<Host> hosts;
-  // Of its key with kBeatSuffix, or 0.
+  // Of its key with kBeatSuffix. 0 for a mirror's copy, which must not draw a provider's beats.
   int64_t beat_revision = 0;
   // Of its newest key.
   int64_t revision = 0;

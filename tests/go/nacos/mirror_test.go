@@ -146,6 +146,21 @@ func TestACopyStandsInForASilentOriginalUntilThatOneBeats(t *testing.T) {
 	wantBeat(t, web, "a", "", 20404)
 }
 
+func TestABeatWithoutAClusterCountsForTheProviderAndNotForACopy(t *testing.T) {
+	web, _ := startOne(t)
+	old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, changeByHTTP(web, "POST", "a", "clusterName=near&healthy=false&metadata=preserved.ip.delete.timeout=600000"))
+	must.Succeed(t, Connect(t, old.Address, clientIP).Register("orders", At("a", nil)))
+	startMirror(t, old.Address, web.Address)
+	awaitInstances(t, web, "a:80 a:80")
+	wantBeat(t, web, "a", "", 10200)
+	for _, host := range listed(t, web).Hosts {
+		if !host.Healthy {
+			t.Errorf("the beat has missed %+v", host)
+		}
+	}
+}
+
 func TestTheMirrorLeavesTheSwitchOfAProviderOnBothSides(t *testing.T) {
 	t.Parallel()
 	web, old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}, HTTP{Address: Start(t, 1).Member(0).NacosAddress}
@@ -235,7 +250,7 @@ func TestUnderALimitOfRequestsCopiesOutlastTheirSource(t *testing.T) {
 	to, client := startOne(t)
 	from := Start(t, 1).Member(0)
 	connection := Connect(t, from.NacosAddress, clientIP)
-	// The copy of this instance is a stand-in.
+	// A copy replaces this instance.
 	must.Succeed(t, changeByHTTP(to, "POST", "a", "healthy=false"))
 	must.Succeed(t, connection.Register("orders", At("a", nil)))
 	for service := range 29 {
@@ -268,14 +283,15 @@ func TestACopyOutlastsAChangeThatHasNoRoom(t *testing.T) {
 func TestWithoutRoomACopyStillLeavesTheRotation(t *testing.T) {
 	to, client := startOne(t)
 	from := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
-	for _, ip := range []string{"offline", "leaves", "stays"} {
+	for _, ip := range []string{"offline", "drained", "leaves", "stays"} {
 		must.Succeed(t, changeByHTTP(from, "POST", ip, "ephemeral=false"))
 	}
 	mirror := startMirror(t, from.Address, to.Address)
-	awaitInstances(t, to, "leaves:80 offline:80 stays:80")
+	awaitInstances(t, to, "drained:80 leaves:80 offline:80 stays:80")
 	must.Succeed(t, mirror.Kill9())
 	setLimit(t, client, "--bytes=1")
 	must.Succeed(t, errors.Join(changeByHTTP(from, "PATCH", "offline", "ephemeral=false&enabled=false"),
+		changeByHTTP(from, "PATCH", "drained", "ephemeral=false&weight=0&metadata=why=old"),
 		changeByHTTP(from, "DELETE", "leaves", "ephemeral=false"), mirror.Launch()))
 	awaitInstances(t, to, "stays:80")
 }
@@ -317,4 +333,16 @@ func TestTheMirrorGivesNacosAnAddressInOnlyOneCluster(t *testing.T) {
 		changeByHTTP(datum, "DELETE", "twice", "ephemeral=false&clusterName=A")))
 	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
 	wantInstances(t, nacos.Address, "moves:80 twice:80")
+}
+
+func TestACopyInNacosKeepsItsClusterWhileItsOriginalLives(t *testing.T) {
+	datum, _ := startOne(t)
+	nacos := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, changeByHTTP(datum, "POST", "a", "ephemeral=false&clusterName=B"))
+	mirror := startMirror(t, nacos.Address, datum.Address)
+	awaitInstances(t, nacos, "a:80")
+	must.Succeed(t, changeByHTTP(datum, "POST", "a", "ephemeral=false&clusterName=A"))
+	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "in only one cluster") })
+	must.Succeed(t, changeByHTTP(nacos, "GET", "a", "clusterName=B"))
+	wantInstances(t, nacos.Address, "a:80")
 }
