@@ -38,9 +38,15 @@ StatusDone AnswerWithType(const Message& request) {
 }
 
 absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
-                                            std::span<const Json> instances) {
+                                            std::span<const Json> instances,
+                                            std::shared_ptr<rpc::MemoryAccount> account) {
   if (instances.size() > kBatchMax)
     return absl::InvalidArgumentError("datum: a batch can have 1000 instances");
+  Registration registration = {.prefix = service.Prefix(),
+                               .memory = std::make_shared<rpc::MemoryClaim>(std::move(account))};
+  // The request has claimed its own text, but each key and value repeats the name of the service.
+  RETURN_IF_ERROR(
+      registration.memory->TrySet(instances.size() * (1024 + 4 * registration.prefix.size())));
   // Dubbo repeats an address with other metadata.
   std::map<std::string, std::set<std::string>> by_key;
   for (const Json& json : instances) {
@@ -50,9 +56,8 @@ absl::StatusOr<Registration> RegistrationOf(const ServiceId& service,
     ASSIGN_OR_RETURN(std::string value, WithinLimit(instance.Encode(service)));
     by_key[instance.Key(service) + kSessionSuffix].insert(std::move(value));
   }
-  Registration registration = {service.Prefix()};
-  for (const auto& [key, values] : by_key)
-    registration.values[key] = JsonList({values.begin(), values.end()});
+  for (auto one = by_key.begin(); one != by_key.end(); one = by_key.erase(one))
+    registration.values[one->first] = JsonList({one->second.begin(), one->second.end()});
   return registration;
 }
 
@@ -61,8 +66,8 @@ void OnRefusal(const Grace& grace, const GrpcRequest& request, const ServiceId& 
                const absl::Status& refusal, Session* session) {
   const Json& json = request.json();
   const auto registration = request["type"] == "registerInstance"
-                                ? RegistrationOf(service, {&json["instance"], 1})
-                                : RegistrationOf(service, json["instances"].children);
+                                ? RegistrationOf(service, {&json["instance"], 1}, nullptr)
+                                : RegistrationOf(service, json["instances"].children, nullptr);
   const SessionValues values = registration.ok() ? registration->values : SessionValues();
   Session::Need need = {.writes = true};
   for (const auto& [key, value] : values) need.ranges.emplace_back(key, "");
@@ -75,13 +80,15 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
                              const Message& request) {
   ASSIGN_OR_RETURN(const ServiceId service, ServiceInMessage(*request));
   const std::string& type = (*request)["type"];
+  const auto& account = request->client().account();
   const Json& one = request->json()["instance"];
   Registration registration = {service.Prefix()};
   if (type == "batchRegisterInstance") {
     // It would pass for an empty list, which deregisters all.
     if (!request->json()["instances"].text.empty())
       return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
-    ASSIGN_OR_RETURN(registration, RegistrationOf(service, request->json()["instances"].children));
+    ASSIGN_OR_RETURN(registration,
+                     RegistrationOf(service, request->json()["instances"].children, account));
   } else if (type != "registerInstance" && type != "deregisterInstance") {
     return absl::InvalidArgumentError("Param 'type' is illegal");
   } else if (is_persistent || !FlagOf(one["ephemeral"].text, true)) {
@@ -100,7 +107,7 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
     }
     return absl::OkStatus();
   } else if (type == "registerInstance") {
-    ASSIGN_OR_RETURN(registration, RegistrationOf(service, {&one, 1}));
+    ASSIGN_OR_RETURN(registration, RegistrationOf(service, {&one, 1}, account));
   } else if (const absl::StatusOr<Instance> named = Instance::Of(one); named.ok()) {
     registration.left_key = named->Key(service) + kSessionSuffix;
   }
@@ -155,7 +162,7 @@ void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
   Sessions* const sessions = &routes->sessions();
   const auto change = [=](bool is_persistent, const Message& request) {
     const absl::Status begun = ChangeByMessage(naming, routes, is_persistent, request);
-    if (!begun.ok()) request->Answer(begun);
+    if (!begun.ok()) request->AnswerRepeatable(begun);
   };
   routes->Add("InstanceRequest", "InstanceResponse", std::bind_front(change, false));
   routes->Add("PersistentInstanceRequest", "InstanceResponse", std::bind_front(change, true));

@@ -41,6 +41,7 @@ std::list<WriteQueue::Write>::const_iterator WriteQueue::FindDue(const std::stri
 }
 
 void WriteQueue::Add(Registration registration, base::TimePoint now) {
+  registration.memory.reset();
   const absl::Status claimed = memory_.TrySet(bytes_ + BytesOf(registration.values));
   if (!claimed.ok()) return registration.done(claimed);
   DropRefused({registration.prefix, false});

@@ -35,6 +35,8 @@ struct Registration {
   std::shared_ptr<const Client> client;
   // Null if nobody waits.
   StatusDone done;
+  // For its values until a queue has them. May be null.
+  std::shared_ptr<rpc::MemoryClaim> memory;
 };
 
 class WriteQueue {

@@ -93,3 +93,26 @@ func TestParkedPollsNeedLittleMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchesThatWaitForTheirStreamClaimTheirMemory(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1, "--rpc-memory-bytes=67108864").Member(0)
+	connection := must.Return[*GRPC](t)(Open(member.NacosAddress))
+	defer connection.Close()
+	var batch []Fields
+	for port := range 1000 {
+		batch = append(batch, Fields{"ip": "a", "port": port + 1})
+	}
+	// Each key repeats this name, so a batch needs 4 MiB.
+	service, answers := strings.Repeat("/", 512), make(chan error)
+	for range 40 {
+		go func() { answers <- connection.Register(service, batch...) }()
+	}
+	var all string
+	for range 40 {
+		all += fmt.Sprintln(<-answers)
+	}
+	if !strings.Contains(all, "memory") {
+		t.Error(all)
+	}
+}
