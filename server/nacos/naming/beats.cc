@@ -72,8 +72,12 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   void GoOn(const absl::StatusOr<store::Caller>& caller) {
     if (grace_.Excuses(*client_, caller.status())) grace_.RenewBeats(service_, instance_);
     const absl::Status planned = caller.ok() ? Plan(*caller) : caller.status();
-    if (!planned.ok()) return done_(planned);
-    Lease(0);
+    if (planned.ok()) return Lease(0);
+    if (!caller.ok() || !IsRefusal(planned)) return done_(planned);
+    // The audit log sees only calls.
+    client_->Call<etcdserverpb::TxnResponse>(
+        kTxnMethod, CheckOfWriteRights({keys_[0].key, keys_[1].key}),
+        [done = done_, planned](const auto&) { done(planned); }, Room::kUncounted);
   }
 
   // Empty if the address is in none.

@@ -6,11 +6,13 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
@@ -38,6 +40,20 @@ func TestTheRateLimitOfAPrefixCountsItsListens(t *testing.T) {
 			t.Errorf("100 listens in a row with %T: %v", client, refusal)
 		}
 		wantDiffering(t, client, Known{hidden, "x"}, hidden)
+	}
+}
+
+func TestTheAuditLogHasTheRefusedRegistrationOfAReader(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	cluster, root := startWithRights(t, 1, "--audit-log="+path)
+	administer(t, root, "--user=root:"+launcher.Password, "nacos", "grant", "team", "read", "--namespace=public")
+	team := must.Return[HTTP](t)(HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password))
+	must.Return[Response](t)(team.Call("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}}, nil))
+	wantCode(t, "register", changeByHTTP(team, "POST", "a", ""), 403)
+	must.Succeed(t, cluster.Member(0).Stop())
+	if log := string(must.Return[[]byte](t)(os.ReadFile(path))); !strings.Contains(log, "PERMISSION_DENIED") {
+		t.Error(log)
 	}
 }
 
