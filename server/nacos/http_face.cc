@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -208,6 +209,10 @@ absl::Status HttpRequest::Parse() {
   }
   client_ =
       std::make_shared<Client>(&backend_, *exchange_, CredentialsOf(*this), CountingOf(*this));
+  // As in Nacos. A file of properties or a script easily leaves a blank or a CR behind a value.
+  if (path_.starts_with("/nacos/v1/ns/")) {
+    for (auto& [name, value] : parameters_) absl::StripAsciiWhitespace(&value);
+  }
   return absl::OkStatus();
 }
 

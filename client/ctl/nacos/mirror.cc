@@ -74,7 +74,16 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
     }
   }
   ForgetOld(memory);
-  std::vector<std::string> order(services.begin(), services.end());
+  std::vector<std::string> order;
+  for (const std::string& service : services) {
+    if (!service.ends_with(' ')) {
+      order.push_back(service);
+      continue;
+    }
+    // Version 1 drops the blank, so two services would remove each other's copies.
+    all.failures.push_back(absl::InvalidArgumentError(
+        base::Quoted(service) + ": a service whose name ends with a blank cannot be copied"));
+  }
   plan.Order(&order);
   std::mutex mutex;
   const auto work = [&] {
@@ -93,7 +102,7 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
                                   absl::StrCat(base::Quoted(service), ": ", failure.message()));
     }
   };
-  std::vector<std::thread> threads(std::min(kMirrorThreads, services.size()));
+  std::vector<std::thread> threads(std::min(kMirrorThreads, order.size()));
   for (std::thread& thread : threads) thread = std::thread(work);
   for (std::thread& thread : threads) thread.join();
   return all;

@@ -199,6 +199,8 @@ absl::StatusOr<HttpAnswer> ChangeMetadata(Naming* naming, bool adds, const HttpR
   ASSIGN_OR_RETURN(const Metadata metadata, MetadataOf(request));
   ASSIGN_OR_RETURN(const Json named,
                    Json::Parse(request["instances"].empty() ? "[]" : request["instances"]));
+  if (!named.text.empty())
+    return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
   std::set<std::string> addresses;
   for (const Json& json : named.children) {
     ASSIGN_OR_RETURN(const Instance instance, Instance::Of(json));

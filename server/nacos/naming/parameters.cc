@@ -32,13 +32,17 @@ absl::StatusOr<std::vector<Json>> MetadataIn(const std::string& text) {
   return entries;
 }
 
+bool IsTrue(const std::string& flag) {
+  const std::string text = absl::AsciiStrToLower(flag);
+  return text == "true" || text == "1" || text == "yes" || text == "on" || text == "y" ||
+         text == "t";
+}
+
 }  // namespace
 
 absl::StatusOr<ServiceId> ServiceOf(const HttpRequest& request) {
   for (const std::string name : {"healthy", "enabled", "ephemeral", "healthyOnly"}) {
-    if (request.ApiVersion() == 1 || !FlagOf(request[name], false)) continue;
-    const std::string text = absl::AsciiStrToLower(request[name]);
-    if (text != "true" && text != "1" && text != "yes" && text != "on")
+    if (request.ApiVersion() > 1 && FlagOf(request[name], false) && !IsTrue(request[name]))
       return absl::InvalidArgumentError("Param '" + name +
                                         "' is illegal, it must be true or false");
   }
@@ -56,12 +60,15 @@ absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old,
   const auto take = [&](const char* parameter, const char* field) {
     if (!request[parameter].empty()) json.children.push_back({field, request[parameter], {}});
   };
-  for (const char* name :
-       {"ip", "port", "clusterName", "weight", "healthy", "enabled", "ephemeral"}) {
-    take(name, name);
-  }
+  // For version 1 of Nacos, a misspelled flag is false.
+  const auto take_flag = [&](const char* parameter, const char* field) {
+    if (!request[parameter].empty())
+      json.children.push_back({field, IsTrue(request[parameter]) ? "true" : "false", {}});
+  };
+  for (const char* name : {"ip", "port", "clusterName", "weight"}) take(name, name);
+  for (const char* name : {"healthy", "enabled", "ephemeral"}) take_flag(name, name);
   // Older names.
-  take("enable", "enabled");
+  take_flag("enable", "enabled");
   take("cluster", "clusterName");
   if (!request["metadata"].empty()) {
     ASSIGN_OR_RETURN(std::vector<Json> metadata, MetadataIn(request["metadata"]));

@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -199,4 +200,18 @@ func TestAListEndsWithTheClusterInWhichAnAddressHasChangedLast(t *testing.T) {
 			t.Errorf("after %s: %v", cluster, hosts)
 		}
 	}
+}
+
+func TestVersion1ReadsSlipsAsNacosDoes(t *testing.T) {
+	web, _ := startOne(t)
+	for _, off := range []string{"enabled=false%0D", "enabled=flase", "enable=n"} {
+		must.Succeed(t, errors.Join(changeByHTTP(web, "POST", "a+", "serviceName=+orders+&ephemeral=false%0D"),
+			changeByHTTP(web, "PATCH", "a", "enabled=Y")))
+		wantInstances(t, web.Address, "a:80")
+		must.Succeed(t, changeByHTTP(web, "PATCH", "a", off))
+		wantInstances(t, web.Address, "")
+	}
+	_, err := web.Call("PUT", instancePath+"/metadata/batch",
+		url.Values{"serviceName": {"orders"}, "metadata": {"a=b"}, "instances": {`"[]"`}}, nil)
+	wantCode(t, "instances that are encoded twice", err, 400)
 }

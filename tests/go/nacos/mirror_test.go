@@ -346,3 +346,13 @@ func TestACopyInNacosKeepsItsClusterWhileItsOriginalLives(t *testing.T) {
 	must.Succeed(t, changeByHTTP(nacos, "GET", "a", "clusterName=B"))
 	wantInstances(t, nacos.Address, "a:80")
 }
+
+func TestTheMirrorLeavesOutAServiceThatVersion1CannotName(t *testing.T) {
+	datum, _ := startOne(t)
+	nacos := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	connection := Connect(t, datum.Address, clientIP)
+	must.Succeed(t, errors.Join(connection.Register("orders", At("a", nil)), connection.Register("orders ", At("b", nil))))
+	mirror := startMirror(t, nacos.Address, datum.Address)
+	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "ends with a blank") })
+	awaitInstances(t, nacos, "a:80")
+}
