@@ -211,7 +211,9 @@ func TestVersion1ReadsSlipsAsNacosDoes(t *testing.T) {
 		must.Succeed(t, changeByHTTP(web, "PATCH", "a", off))
 		wantInstances(t, web.Address, "")
 	}
-	_, err := web.Call("PUT", instancePath+"/metadata/batch",
-		url.Values{"serviceName": {"orders"}, "metadata": {"a=b"}, "instances": {`"[]"`}}, nil)
-	wantCode(t, "instances that are encoded twice", err, 400)
+	for _, noList := range []string{`"[]"`, "null", "{}"} {
+		_, err := web.Call("PUT", instancePath+"/metadata/batch",
+			url.Values{"serviceName": {"orders"}, "metadata": {"a=b"}, "instances": {noList}}, nil)
+		wantCode(t, noList, err, 400)
+	}
 }
