@@ -156,6 +156,8 @@ struct Copier : CopyTask {
     // A switch from before a restart of the mirror shows only when the copy itself is online.
     if (was_new && old != nullptr && !old->enabled && !was_offline && !address.has_own_switch)
       address.is_switched_off = true;
+    // A restore of Datum may have undone the copy and its switch.
+    if (to.is_datum() && address.arrives_offline && !was_offline) address.is_switched_off = false;
     if (was_offline && !is_offline) {
       address.is_new = true;
       address.has_own_switch = false;

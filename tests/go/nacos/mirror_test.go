@@ -82,6 +82,21 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	}
 }
 
+func TestTheMirrorSetsASwitchAgainThatDatumHasLost(t *testing.T) {
+	web, client := startOne(t)
+	old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, errors.Join(changeByHTTP(old, "POST", "a", "ephemeral=false"), changeByHTTP(old, "PATCH", "a", "enabled=false")))
+	startMirror(t, old.Address, web.Address)
+	const copied = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80"
+	for range 2 {
+		must.Happen(t, "the copy and its switch", func() bool {
+			return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), copied, clientv3.WithPrefix())).Count == 2
+		})
+		// As in a restore of an older backup.
+		must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), copied, clientv3.WithPrefix()))
+	}
+}
+
 func TestAnInstanceThatHasDisabledItselfArrivesOnline(t *testing.T) {
 	web, _ := startOne(t)
 	old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
