@@ -77,7 +77,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     // The audit log sees only calls.
     client_->Call<etcdserverpb::TxnResponse>(
         kTxnMethod, CheckOfWriteRights({keys_[0].key, keys_[1].key}),
-        [done = done_, planned](const auto&) { done(planned); }, Room::kUncounted);
+        [done = done_, planned](const auto&) { done(planned); });
   }
 
   // Empty if the address is in none.

@@ -43,7 +43,7 @@ func TestTheRateLimitOfAPrefixCountsItsListens(t *testing.T) {
 	}
 }
 
-func TestTheAuditLogHasTheRefusedRegistrationOfAReader(t *testing.T) {
+func TestTheRefusedCallsOfAReaderAreAuditedAndLimited(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	cluster, root := startWithRights(t, 1, "--audit-log="+path)
@@ -51,9 +51,15 @@ func TestTheAuditLogHasTheRefusedRegistrationOfAReader(t *testing.T) {
 	team := must.Return[HTTP](t)(HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("team", launcher.Password))
 	must.Return[Response](t)(team.Call("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}}, nil))
 	wantCode(t, "register", changeByHTTP(team, "POST", "a", ""), 403)
+	administer(t, root, "--user=root:"+launcher.Password, "limit", "set", "few", "--prefix=/nacos/", "--requests=1")
+	for range 20 {
+		_, err := beat(team, "a", "")
+		wantCode(t, "beat", err, 403)
+	}
 	must.Succeed(t, cluster.Member(0).Stop())
-	if log := string(must.Return[[]byte](t)(os.ReadFile(path))); !strings.Contains(log, "PERMISSION_DENIED") {
-		t.Error(log)
+	log := string(must.Return[[]byte](t)(os.ReadFile(path)))
+	if denied := strings.Count(log, "PERMISSION_DENIED"); denied == 0 || denied > 20 {
+		t.Errorf("%d calls have reached the check of rights", denied)
 	}
 }
 
