@@ -66,8 +66,11 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
       beat.children.push_back({"clusterName", beat["cluster"].text, {}});
   }
   const bool names_cluster = !beat["clusterName"].text.empty() || NamesCluster(*request);
-  ASSIGN_OR_RETURN(Instance instance, InstanceOf(*request, {}, std::move(beat)));
-  const auto done = [request](const absl::StatusOr<BeatTimes>& times) {
+  const absl::StatusOr<Instance> whole = InstanceOf(*request, {}, beat);
+  // A flaw in its weight or metadata matters only if the beat must register the instance.
+  ASSIGN_OR_RETURN(const Instance instance, whole.ok() ? whole : AddressOf(*request, beat));
+  const auto done = [request, flaw = whole.status()](const absl::StatusOr<BeatTimes>& times) {
+    if (absl::IsNotFound(times.status()) && !flaw.ok()) return request->Answer(flaw);
     if (!times.ok() && !absl::IsNotFound(times.status())) return request->Answer(times.status());
     JsonObject json;
     json.Number("clientBeatInterval", times.value_or(BeatTimes()).interval_ms);
@@ -75,8 +78,8 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
     request->Answer(HttpAnswer::OfJson(json.Finish()));
   };
   Beat(naming, request->client(),
-       {service, instance, is_full ? BeatKind::kFull : BeatKind::kLight, names_cluster,
-        request->IsOfMirror()},
+       {service, instance, is_full && whole.ok() ? BeatKind::kFull : BeatKind::kLight,
+        names_cluster, request->IsOfMirror()},
        done);
   return absl::OkStatus();
 }

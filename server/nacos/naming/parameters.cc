@@ -78,6 +78,15 @@ absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old,
   return Instance::Of(json);
 }
 
+absl::StatusOr<Instance> AddressOf(const HttpRequest& request, const Json& first) {
+  Json json;
+  for (const char* name : {"ip", "port", "clusterName"})
+    json.children.push_back(
+        {name, first[name].text.empty() ? request[name] : first[name].text, {}});
+  if (json["clusterName"].text.empty()) json.children.back().text = request["cluster"];
+  return Instance::Of(json);
+}
+
 bool NamesCluster(const HttpRequest& request) {
   return !request["clusterName"].empty() || !request["cluster"].empty();
 }

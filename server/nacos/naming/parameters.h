@@ -33,6 +33,8 @@ absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
 // A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.
 absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old = {},
                                     Json first = {});
+// The same with only the ip, port and cluster.
+absl::StatusOr<Instance> AddressOf(const HttpRequest& request, const Json& first);
 bool NamesCluster(const HttpRequest& request);
 
 // In the form of the request's version of the API.
