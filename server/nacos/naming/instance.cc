@@ -116,10 +116,9 @@ absl::StatusOr<Instance> Instance::Of(const Json& json) {
                        .ephemeral = FlagOf(json["ephemeral"].text, true)};
   if (instance.ephemeral) instance.id = json["instanceId"].text;
   if (instance.cluster.empty()) instance.cluster = "DEFAULT";
-  // An IPv6 address may come in brackets, and Java adds its zone.
-  std::string host(absl::StripSuffix(absl::StripPrefix(instance.ip, "["), "]"));
-  if (const size_t zone = host.find('%', host.find(':')); zone != host.npos) host[zone] = '-';
-  RETURN_IF_ERROR(CheckName("ip", host, kIpBytesMax));
+  // An IPv6 address may come in brackets.
+  const absl::string_view host = absl::StripSuffix(absl::StripPrefix(instance.ip, "["), "]");
+  RETURN_IF_ERROR(CheckName("ip", {host.data(), host.size()}, kIpBytesMax));
   RETURN_IF_ERROR(CheckName("clusterName", instance.cluster, kClusterBytesMax));
   if (json["port"].text.empty()) return MissingParameter("port");
   if (!absl::SimpleAtoi(absl::StripSuffix(json["port"].text, ".0"), &instance.port) ||

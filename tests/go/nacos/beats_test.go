@@ -60,10 +60,10 @@ func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
 // Python's HTTP client registers in the cluster "None", and names none in its beats.
 func TestAFlawInABeatMattersOnlyIfItMustRegister(t *testing.T) {
 	web, _ := startOne(t)
-	const flawed = `{"ip":"fe80::1%eth0","port":80.0,"weight":-1}`
+	const flawed = `{"ip":"a","port":80.0,"weight":-1}`
 	_, err := beat(web, "", flawed)
 	wantCode(t, "the beat for an unknown instance", err, 400)
-	must.Succeed(t, changeByHTTP(web, "POST", "fe80::1%25eth0", ""))
+	must.Succeed(t, changeByHTTP(web, "POST", "a", ""))
 	wantBeat(t, web, "", flawed, 10200)
 }
 
