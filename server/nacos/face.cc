@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/free_pages.h"
 #include "base/log_values.h"
 #include "glog/logging.h"
 #include "proto/etcd/raft_internal.pb.h"
@@ -34,20 +35,24 @@ Face::Face(const Parts& parts)
       state_(parts.state),
       check_open_(parts.check_open),
       configs_(parts.cache_bytes / 2),
-      backend_{.methods = &parts.methods->handlers(),
-               .clock = parts.clock,
-               .passwords = &passwords_,
-               .request_bytes_max = gate_->options().max_request_bytes,
-               .auth_enabled = [this] { return state_->auth_enabled(); },
-               .rights = [this] { return state_->auth(); },
-               .check_serving = [this] { return CheckServing(); },
-               .run_long = parts.run_long,
-               .run_blocking = [this](auto job) { return threads_.Post(std::move(job)); },
-               .tickets = {std::bind_front(StoredHash, state_),
-                           [this] { return gate_->CalendarMs(); }, parts.token_ttl, parts.secrets},
-               .config_changes = [this] { return config_changes_.load(); },
-               .configs = &configs_,
-               .await_room = [this](auto write) { trimmer_.AwaitRoom(std::move(write)); }},
+      backend_{
+          .methods = &parts.methods->handlers(),
+          .clock = parts.clock,
+          .passwords = &passwords_,
+          .request_bytes_max = gate_->options().max_request_bytes,
+          .auth_enabled = [this] { return state_->auth_enabled(); },
+          .rights = [this] { return state_->auth(); },
+          .check_serving = [this] { return CheckServing(); },
+          .run_long = parts.run_long,
+          .run_blocking =
+              [this](auto job) {
+                return threads_.Post(std::bind_front(base::RunAndReleasePages, std::move(job)));
+              },
+          .tickets = {std::bind_front(StoredHash, state_), [this] { return gate_->CalendarMs(); },
+                      parts.token_ttl, parts.secrets},
+          .config_changes = [this] { return config_changes_.load(); },
+          .configs = &configs_,
+          .await_room = [this](auto write) { trimmer_.AwaitRoom(std::move(write)); }},
       listening_(gate_, state_, parts.methods),
       naming_(std::make_unique<Naming>(
           NamingParts{&backend_, gate_, state_, parts.leases, parts.token_ttl,

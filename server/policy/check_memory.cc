@@ -3,26 +3,12 @@
 #include "server/policy/check_memory.h"
 
 #include <algorithm>
-#include <string>
 
 #include "absl/strings/ascii.h"
+#include "base/free_pages.h"
 #include "base/values/bounds.h"
 
-// jemalloc's. Builds with a sanitizer have none.
-extern "C" [[gnu::weak]] int mallctl(const char*, void*, size_t*, void*, size_t);  // NOLINT
-
 namespace server::policy {
-namespace {
-
-// Otherwise each thread would keep its last tree for some seconds.
-void ReleaseFreedPages() {
-  unsigned arena = 0;
-  size_t size = sizeof(arena);
-  if (mallctl != nullptr && mallctl("thread.arena", &arena, &size, nullptr, 0) == 0)
-    mallctl(("arena." + std::to_string(arena) + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
-}
-
-}  // namespace
 
 size_t TreeBytesOf(std::string_view text) {
   constexpr size_t kNodeBytes = 300;
@@ -53,7 +39,7 @@ size_t CheckMemory::Take(size_t bytes) {
 
 void CheckMemory::Return(size_t bytes) {
   if (bytes == 0) return;
-  ReleaseFreedPages();
+  base::ReleaseFreePages();
   const std::lock_guard lock(mutex_);
   bytes_ -= bytes;
   freed_.notify_all();

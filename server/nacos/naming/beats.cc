@@ -48,7 +48,11 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         is_of_mirror_(request.is_of_mirror),
         has_cluster_(request.names_cluster),
         done_(std::move(done)),
-        says_ephemeral_(std::exchange(instance_.ephemeral, true)) {}
+        says_ephemeral_(std::exchange(instance_.ephemeral, true)),
+        fits_(WithinLimit(EncodeMetadata(instance_.metadata)).status()) {
+    // The call may wait long, and a map of short entries takes many times their text.
+    if (!fits_.ok()) instance_.metadata.clear();
+  }
 
   void Begin() {
     if (++attempts_ > kAttemptsMax)
@@ -165,6 +169,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     }
     // A beat must need no room, even if an older release has encoded its instance otherwise.
     if (registers) {
+      RETURN_IF_ERROR(fits_);
       ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
       // Its times may have changed too.
       if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
@@ -287,6 +292,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   bool has_cluster_;
   const Client::Done<BeatTimes> done_;
   const bool says_ephemeral_;
+  const absl::Status fits_;
   int attempts_ = 0;
   bool is_persistent_ = false;
   Overlay overlay_;

@@ -24,6 +24,8 @@ namespace server::nacos {
 namespace {
 
 constexpr size_t kCatalogBytesMax = 32 << 20;
+// A text is copied for each level of JSON around it.
+constexpr size_t kCopiesOfPage = 4;
 
 std::string Counted(size_t count, const char* field, const std::vector<std::string>& items) {
   return JsonObject()
@@ -38,11 +40,15 @@ absl::StatusOr<HttpAnswer> ListAllInstances(Naming* naming, const HttpRequest& r
   ASSIGN_OR_RETURN(const Page page, version == 3 ? Page{.size = SIZE_MAX} : Page::Of(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
   size_t count = 0;
+  size_t bytes = 0;
   std::vector<std::string> items;
+  rpc::MemoryClaim memory(request.client().account());
   for (const Host* const host :
        service->Select({request["clusterName"], FlagOf(request["healthyOnly"], false)})) {
     if (version == 2 && !host->enabled && FlagOf(request["enabledOnly"], false)) continue;
     if (!page.Has(count++)) continue;
+    bytes += host->json.size() + host->hidden_copies.size();
+    RETURN_IF_ERROR(memory.TrySet(kCopiesOfPage * bytes));
     std::string& json = items.emplace_back(host->json);
     if (!host->enabled && !host->is_switched) json.insert(1, R"("disabledItself":true,)");
     if (!host->hidden_copies.empty())
@@ -103,11 +109,13 @@ absl::StatusOr<HttpAnswer> ListAllServices(Naming* naming, const HttpRequest& re
     ASSIGN_OR_RETURN(ServiceRef service, hides_empty ? naming->cache.Get(prefix) : ServiceRef());
     if ((hides_empty && service->places.empty()) || !page.Has(count++)) return absl::OkStatus();
     ASSIGN_OR_RETURN(service, naming->cache.Ask(request.client(), id));
+    RETURN_IF_ERROR(
+        memory.TrySet(kCopiesOfPage * (bytes + (has_details ? service->json_bytes : 0))));
     bytes +=
         items.emplace_back(has_details ? DetailsOf(*service, version) : SummaryOf(*service)).size();
     if (bytes > kCatalogBytesMax)
       return absl::OutOfRangeError("datum: the page has over 32 MiB; ask with a smaller pageSize");
-    return memory.TrySet(3 * bytes);
+    return absl::OkStatus();
   };
   RETURN_IF_ERROR(Descend(request.client(), kServicePrefix + any.tenant + "/", 2, add));
   if (version == 3) return JsonFor(request, page.ToJson(count, items));

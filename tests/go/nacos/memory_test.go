@@ -8,9 +8,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -115,4 +118,51 @@ func TestBatchesThatWaitForTheirStreamClaimTheirMemory(t *testing.T) {
 	if !strings.Contains(all, "memory") {
 		t.Error(all)
 	}
+}
+
+func wantPeakBelow(t *testing.T, mebibytes int, member *launcher.Member) {
+	t.Helper()
+	if peak := memoryOf(t, member, "VmHWM") >> 20; peak >= mebibytes {
+		t.Errorf("the member has used %d MiB", peak)
+	}
+}
+
+// atOnce ignores the answers, because the member may refuse any call.
+func atOnce(calls int, web HTTP, method, path string, parameters url.Values) {
+	var all sync.WaitGroup
+	for range calls {
+		all.Go(func() { _, _ = web.Call(method, path, parameters, nil) })
+		time.Sleep(3 * time.Millisecond)
+	}
+	all.Wait()
+}
+
+func TestLargeListsStayWithinTheMemoryOfAMember(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1, "--memory-bytes=268435456").Member(0)
+	web := HTTP{Address: member.NacosAddress}
+	for i := range 900 {
+		must.Succeed(t, changeByHTTP(web, "POST", fmt.Sprint("a", i), fmt.Sprint("ephemeral=false&serviceName=s", i%3, "&metadata=k=", strings.Repeat("x", 15000))))
+	}
+	page := url.Values{"serviceName": {"s0"}, "pageNo": {"1"}, "pageSize": {"1000"}, "withInstances": {"true"}}
+	must.Return[Response](t)(web.Call("GET", "/nacos/v1/ns/catalog/instances", page, nil))
+	for _, path := range []string{"v1/ns/catalog/services", "v3/admin/ns/service/list", "v1/ns/catalog/instances", "prometheus"} {
+		atOnce(12, web, "GET", "/nacos/"+path, page)
+	}
+	wantPeakBelow(t, 256, member)
+}
+
+func TestBeatsThatWaitKeepNoOversizedMetadata(t *testing.T) {
+	t.Parallel()
+	cluster := Start(t, 2, "--memory-bytes=268435456")
+	web := HTTP{Address: cluster.Member(0).NacosAddress}
+	full := []byte(`{"ip":"a","port":80,"metadata":{"last":1`)
+	for i := range int64(30000) {
+		full = fmt.Appendf(full, `,"%s":1`, strconv.FormatInt(i, 36))
+	}
+	// Without a quorum, they wait.
+	must.Succeed(t, cluster.Member(1).Kill9())
+	atOnce(70, web, "PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "beat": {string(full) + "}}"}})
+	// An idle member needs 60 MiB, and requests get 64.
+	wantPeakBelow(t, 160, cluster.Member(0))
 }
