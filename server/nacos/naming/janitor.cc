@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/log_values.h"
 #include "base/status.h"
@@ -42,9 +43,18 @@ void Janitor::Stop() {
   worker_.Join();
 }
 
+// An instance may come and go between two sweeps.
+void Janitor::NoteChange(std::string_view address_key) {
+  has_changes_ = true;
+  const std::lock_guard lock(mutex_);
+  if (address_key.empty()) return orphans_.clear();
+  if (const auto orphan = orphans_.find(address_key); orphan != orphans_.end())
+    orphans_.erase(orphan);
+}
+
 void Janitor::Step() {
   // Meanwhile no instance could come back.
-  if (!parts_.backend->check_serving().ok()) return orphans_.clear();
+  if (!parts_.backend->check_serving().ok()) return NoteChange("");
   const auto work = [this](const std::shared_ptr<const store::View>& view) {
     RETURN_IF_ERROR(grace_.Step(*view));
     RETURN_IF_ERROR(CountIfDue(*view));
@@ -81,7 +91,7 @@ absl::Status Janitor::CountIfDue(const store::View& view) {
 
 absl::Status Janitor::Sweep(const store::View& view) {
   const base::TimePoint now = parts_.gate->Now();
-  std::map<std::string, Orphan> found;
+  Orphans found;
   // Of the keys with an instance, only that of a session follows the overlay.
   std::string registered;
   RETURN_IF_ERROR(
@@ -91,22 +101,25 @@ absl::Status Janitor::Sweep(const store::View& view) {
         if (suffix != kOverlaySuffix) {
           found.erase(registered = key);
         } else if (key != registered && found.size() < kOrphansMax) {
-          found[std::string(key)] = {0, now};
+          found[std::string(key)] = now;
         }
       }));
-  for (auto& [key, orphan] : found) {
-    int64_t& revision = orphan.revision;
-    RETURN_IF_ERROR(view.keys()
-                        .Get(key + kOverlaySuffix, store::kNewest,
-                             [&](const store::Datum& datum) { revision = datum.mod_revision.main; })
-                        .status());
-    if (const auto known = orphans_.find(key);
-        known != orphans_.end() && known->second.revision == revision)
-      orphan = known->second;
-    if (view.policy->policies->GuardOf(key + kOverlaySuffix) != nullptr) continue;
-    if (now >= orphan.since + kOverlayLife) DeleteOverlay(key, revision);
+  std::vector<std::string> due;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto& [key, since] : found) {
+      if (const auto known = orphans_.find(key); known != orphans_.end()) since = known->second;
+      if (now >= since + kOverlayLife) due.push_back(key);
+    }
+    orphans_ = std::move(found);
   }
-  orphans_ = std::move(found);
+  for (const std::string& key : due) {
+    if (view.policy->policies->GuardOf(key + kOverlaySuffix) != nullptr) continue;
+    const auto remove = [&](const store::Datum& datum) {
+      DeleteOverlay(key, datum.mod_revision.main);
+    };
+    RETURN_IF_ERROR(view.keys().Get(key + kOverlaySuffix, store::kNewest, remove).status());
+  }
   return absl::OkStatus();
 }
 

@@ -10,9 +10,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "base/worker.h"
@@ -26,18 +28,16 @@ class Janitor {
  public:
   Janitor(const NamingParts* parts, Grace* grace);
 
-  // For the apply thread.
-  void NoteChange() { has_changes_ = true; }
+  // For the apply thread. The key has no suffix. Empty: all may have changed.
+  void NoteChange(std::string_view address_key);
   // For any thread.
   Census census() const;
 
   void Stop();
 
  private:
-  struct Orphan {
-    int64_t revision = 0;
-    base::TimePoint since;
-  };
+  // Since when overlays have had no instance, by their key without its suffix.
+  using Orphans = std::map<std::string, base::TimePoint, std::less<>>;
 
   void Step();
   absl::Status CountIfDue(const store::View& view);
@@ -49,11 +49,10 @@ class Janitor {
   std::atomic<bool> has_changes_ = true;
   base::TimePoint count_at_;
   mutable std::mutex mutex_;
-  // Guarded by mutex_.
+  // Both are guarded by mutex_.
   Census census_;
+  Orphans orphans_;
   bool has_warned_ = false;
-  // Overlays without an instance, by their key without its suffix.
-  std::map<std::string, Orphan> orphans_;
   base::TimePoint sweep_at_;
   base::Worker worker_;
 };

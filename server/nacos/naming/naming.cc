@@ -46,14 +46,14 @@ void Naming::OnCommit(std::span<const store::WriteOperation> batch) {
     if (prefixes.empty() || prefixes.back() != key.prefix)
       cache.Outdate(prefixes.emplace_back(key.prefix));
     if (key.is_of_session()) session_keys.emplace_back(write.key);
+    janitor.NoteChange({key.prefix.data(), key.prefix.size() + key.address.size()});
   }
-  if (!prefixes.empty()) janitor.NoteChange();
   subscriptions.loop().Tell(std::move(prefixes));
   registrar.loop().Tell(std::move(session_keys));
 }
 
 void Naming::OnInstalled() {
-  janitor.NoteChange();
+  janitor.NoteChange("");
   cache.OutdateAll();
   subscriptions.loop().TellAll();
   registrar.loop().TellAll();

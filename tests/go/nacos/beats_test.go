@@ -3,6 +3,7 @@
 package nacos
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -143,8 +144,8 @@ func TestWithoutBeatsAnInstanceIsUnhealthyThenProtectedThenGone(t *testing.T) {
 func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
 	web, client := startOne(t)
 	connection := Connect(t, web.Address, clientIP)
-	must.Succeed(t, connection.Register("orders", At("a", nil), At("gone", nil)))
-	for _, ip := range []string{"a", "gone"} {
+	must.Succeed(t, connection.Register("orders", At("a", nil), At("crashes", nil), At("gone", nil)))
+	for _, ip := range []string{"a", "crashes", "gone"} {
 		must.Succeed(t, changeByHTTP(web, "PUT", ip, "weight=7&enabled=false&metadata=by=operator"))
 	}
 	connection.Close()
@@ -156,9 +157,11 @@ func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
 		t.Error(targets.Body)
 	}
 	must.Happen(t, "one overlay ends", func() bool {
-		time.Sleep(time.Second)
-		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
+		must.Succeed(t, errors.Join(changeByHTTP(web, "POST", "crashes", ""), changeByHTTP(web, "DELETE", "crashes", "")))
+		time.Sleep(3 * time.Second)
+		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count <= 3
 	})
+	must.Succeed(t, changeByHTTP(web, "POST", "crashes", ""))
 	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "enabled=true"))
 	if host := wantInstances(t, web.Address, "a:80").Hosts[0]; host.Weight != 7 {
 		t.Error(host)
