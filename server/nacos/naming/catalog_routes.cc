@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,6 +27,7 @@ namespace {
 constexpr size_t kCatalogBytesMax = 32 << 20;
 // A text is copied for each level of JSON around it.
 constexpr size_t kCopiesOfPage = 4;
+constexpr size_t kLargeListBytes = 256 << 10;
 
 std::string Counted(size_t count, const char* field, const std::vector<std::string>& items) {
   return JsonObject()
@@ -39,16 +41,17 @@ absl::StatusOr<HttpAnswer> ListAllInstances(Naming* naming, const HttpRequest& r
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Page page, version == 3 ? Page{.size = SIZE_MAX} : Page::Of(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
+  // Large lists take turns. A claim of memory could be refused, and a mirror beats only for the
+  // copies that it can list.
+  static std::mutex turns;
+  std::unique_lock turn(turns, std::defer_lock);
+  if (service->json_bytes > kLargeListBytes) turn.lock();
   size_t count = 0;
-  size_t bytes = 0;
   std::vector<std::string> items;
-  rpc::MemoryClaim memory(request.client().account());
   for (const Host* const host :
        service->Select({request["clusterName"], FlagOf(request["healthyOnly"], false)})) {
     if (version == 2 && !host->enabled && FlagOf(request["enabledOnly"], false)) continue;
     if (!page.Has(count++)) continue;
-    bytes += host->json.size() + host->hidden_copies.size();
-    RETURN_IF_ERROR(memory.TrySet(kCopiesOfPage * bytes));
     std::string& json = items.emplace_back(host->json);
     if (!host->enabled && !host->is_switched) json.insert(1, R"("disabledItself":true,)");
     if (!host->hidden_copies.empty())

@@ -102,8 +102,11 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
   PermitRead(client, prefix, get, reader);
 }
 
-void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
+void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& given,
                                   const Client::Done<std::vector<Instance>>& done) {
+  // Nothing has claimed the memory for copies of its metadata.
+  const Instance named = {
+      .ip = given.ip, .port = given.port, .cluster = given.cluster, .ephemeral = given.ephemeral};
   const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
     // The user may have only the right to write.
     if (!service.ok())

@@ -42,9 +42,9 @@ class ServiceCache {
   // PermitRead, and then Get.
   void Read(const Client& client, const ServiceId& id, const Client::Done<ServiceRef>& done,
             Reader reader = Reader::kQuery);
-  // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives `named`
-  // in each cluster that has its address, or else as it is.
-  void FindInClusters(const Client& client, const ServiceId& id, const Instance& named,
+  // Nacos finds an instance by its address alone, so clients leave the cluster out. Gives the
+  // address of `given` in each cluster that has it, or else in its own.
+  void FindInClusters(const Client& client, const ServiceId& id, const Instance& given,
                       const Client::Done<std::vector<Instance>>& done);
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);

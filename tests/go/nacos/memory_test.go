@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,14 +128,28 @@ func wantPeakBelow(t *testing.T, mebibytes int, member *launcher.Member) {
 	}
 }
 
-// atOnce ignores the answers, because the member may refuse any call.
-func atOnce(calls int, web HTTP, method, path string, parameters url.Values) {
+func refusedOf(calls int, web HTTP, method, path string, parameters url.Values) int32 {
 	var all sync.WaitGroup
+	var refused atomic.Int32
 	for range calls {
-		all.Go(func() { _, _ = web.Call(method, path, parameters, nil) })
+		all.Go(func() {
+			if _, err := web.Call(method, path, parameters, nil); err != nil {
+				refused.Add(1)
+			}
+		})
 		time.Sleep(3 * time.Millisecond)
 	}
 	all.Wait()
+	return refused.Load()
+}
+
+// shortEntries returns 240 KB of metadata, which take 3 MiB as a map.
+func shortEntries() string {
+	entries := []byte(`{"last":1`)
+	for i := range int64(30000) {
+		entries = fmt.Appendf(entries, `,"%s":1`, strconv.FormatInt(i, 36))
+	}
+	return string(entries) + "}"
 }
 
 func TestLargeListsStayWithinTheMemoryOfAMember(t *testing.T) {
@@ -145,24 +160,31 @@ func TestLargeListsStayWithinTheMemoryOfAMember(t *testing.T) {
 		must.Succeed(t, changeByHTTP(web, "POST", fmt.Sprint("a", i), fmt.Sprint("ephemeral=false&serviceName=s", i%3, "&metadata=k=", strings.Repeat("x", 15000))))
 	}
 	page := url.Values{"serviceName": {"s0"}, "pageNo": {"1"}, "pageSize": {"1000"}, "withInstances": {"true"}}
-	must.Return[Response](t)(web.Call("GET", "/nacos/v1/ns/catalog/instances", page, nil))
+	// A mirror needs this list to keep its copies.
+	if refused := refusedOf(6, web, "GET", "/nacos/v1/ns/catalog/instances", page); refused > 0 {
+		t.Errorf("%d lists of instances are refused", refused)
+	}
 	for _, path := range []string{"v1/ns/catalog/services", "v3/admin/ns/service/list", "v1/ns/catalog/instances", "prometheus"} {
-		atOnce(12, web, "GET", "/nacos/"+path, page)
+		refusedOf(12, web, "GET", "/nacos/"+path, page)
 	}
 	wantPeakBelow(t, 256, member)
 }
 
-func TestBeatsThatWaitKeepNoOversizedMetadata(t *testing.T) {
+func TestCallsKeepNoCopiesOfOversizedMetadata(t *testing.T) {
 	t.Parallel()
 	cluster := Start(t, 2, "--memory-bytes=268435456")
 	web := HTTP{Address: cluster.Member(0).NacosAddress}
-	full := []byte(`{"ip":"a","port":80,"metadata":{"last":1`)
-	for i := range int64(30000) {
-		full = fmt.Appendf(full, `,"%s":1`, strconv.FormatInt(i, 36))
+	for i := range 50 {
+		must.Succeed(t, changeByHTTP(web, "POST", "a", fmt.Sprint("ephemeral=false&clusterName=c", i)))
 	}
-	// Without a quorum, they wait.
+	form := url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}, "metadata": {shortEntries()}}
+	if response := must.Return[Response](t)(web.Send("DELETE", instancePath, form.Encode(), nil)); response.Body != "ok" {
+		t.Error(response)
+	}
+	// Without a quorum, the beats wait.
 	must.Succeed(t, cluster.Member(1).Kill9())
-	atOnce(70, web, "PUT", instancePath+"/beat", url.Values{"serviceName": {"orders"}, "beat": {string(full) + "}}"}})
+	refusedOf(70, web, "PUT", instancePath+"/beat",
+		url.Values{"serviceName": {"orders"}, "beat": {`{"ip":"a","port":80,"metadata":` + shortEntries() + "}"}})
 	// An idle member needs 60 MiB, and requests get 64.
 	wantPeakBelow(t, 160, cluster.Member(0))
 }
