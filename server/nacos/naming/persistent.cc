@@ -2,6 +2,7 @@
 
 #include "server/nacos/naming/persistent.h"
 
+#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -19,12 +20,17 @@ void RegisterPersistent(const Client& client, const ServiceId& service, const In
 
 void Deregister(const Client& client, const ServiceId& service,
                 const std::vector<Instance>& instances, const StatusDone& done) {
+  // A short request can name an address in many clusters. Each has two keys, in several copies.
+  const auto memory = std::make_shared<rpc::MemoryClaim>(client.account());
+  const absl::Status claimed =
+      memory->TrySet(instances.size() * 8 * (256 + service.Prefix().size()));
+  if (!claimed.ok()) return done(claimed);
   std::vector<etcdserverpb::RequestOp> deletes;
   for (const Instance& one : instances) {
     deletes.push_back(DeleteOp(one.Key(service) + (one.ephemeral ? kBeatSuffix : "")));
     if (one.ephemeral) deletes.push_back(DeleteOp(one.Key(service) + kHealthySuffix));
   }
-  const auto finish = [done](const auto& response) { done(response.status()); };
+  const auto finish = [done, memory](const auto& response) { done(response.status()); };
   // The audit log shows the method.
   if (deletes.size() == 1)
     return client.Call<etcdserverpb::DeleteRangeResponse>(

@@ -188,3 +188,23 @@ func TestCallsKeepNoCopiesOfOversizedMetadata(t *testing.T) {
 	// An idle member needs 60 MiB, and requests get 64.
 	wantPeakBelow(t, 160, cluster.Member(0))
 }
+
+func TestADeregistrationInManyClustersClaimsItsMemory(t *testing.T) {
+	t.Parallel()
+	member := Start(t, 1, "--memory-bytes=268435456").Member(0)
+	service, connection := strings.Repeat("s", 500), Connect(t, member.NacosAddress, clientIP)
+	var batch []Fields
+	for i := range 500 {
+		batch = append(batch, Fields{"ip": "a", "port": 80, "clusterName": fmt.Sprint("c", i)})
+	}
+	must.Succeed(t, connection.Register(service, batch...))
+	// By HTTP, it leaves the instances of a connection.
+	var all sync.WaitGroup
+	for range 20 {
+		all.Go(func() {
+			refusedOf(30, HTTP{Address: member.NacosAddress}, "DELETE", instancePath, url.Values{"serviceName": {service}, "ip": {"a"}, "port": {"80"}})
+		})
+	}
+	all.Wait()
+	wantPeakBelow(t, 160, member)
+}
