@@ -170,9 +170,13 @@ struct Copier : CopyTask {
     // The beat comes first, so that a refused change costs no provider its copy.
     if (plan.beats && exists && present.ephemeral && IsCopy(present))
       Note(present, to.Beat(service, present));
-    const bool differs = has_other_weight || present.metadata != copy.metadata;
-    if (!exists ||
-        (differs && (plan.beats || address.sent != std::pair(copy.weight, copy.metadata)))) {
+    const bool was_sent = address.sent == std::pair(copy.weight, copy.metadata);
+    const bool has_other_metadata = present.metadata != copy.metadata;
+    address.edited_rounds = was_sent && has_other_metadata ? address.edited_rounds + 1 : 0;
+    // Nacos saves all metadata of an edited copy as the operator's, and those would never change.
+    if (!to.is_datum() && plan.beats && address.edited_rounds > 3 * kRoundsToSettle)
+      Note(present, to.DeleteOperatorMetadata(service, present, present.metadata));
+    if (!exists || ((has_other_weight || has_other_metadata) && (plan.beats || !was_sent))) {
       RETURN_IF_ERROR(Send(copy, old));
       if (old != nullptr && old->ephemeral != copy.ephemeral && IsOwn(*old))
         return to.Deregister(service, *old);

@@ -24,9 +24,11 @@ struct KnownAddress {
   base::TimePoint seen_at;
   // The last round has wanted a copy here.
   bool was_wanted = false;
-  // For how many rounds a copy has had no original, or another weight than the original.
+  // For how many rounds a copy has had no original, another weight than the original, or other
+  // metadata than it has got.
   int orphan_rounds = 0;
   int other_weight_rounds = 0;
+  int edited_rounds = 0;
   // The weight and metadata that the copy has got last. Its list has the operator's too.
   std::optional<std::pair<double, server::nacos::Metadata>> sent;
   // Those of the original, until the instance itself arrives.

@@ -210,11 +210,13 @@ absl::Status Registry::Deregister(const std::string& service, const Instance& in
 }
 
 absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const Instance& instance,
-                                              const server::nacos::Metadata& metadata) {
+                                              server::nacos::Metadata metadata) {
   server::nacos::JsonObject address;
   address.Text("ip", instance.ip)
       .Number("port", instance.port)
       .Text("clusterName", instance.cluster);
+  // Only the names count, and Nacos limits the length of the whole.
+  for (auto& [name, value] : metadata) value.clear();
   return Call("DELETE", "/v1/ns/instance/metadata/batch", "/v3/admin/ns/instance/metadata/batch",
               {{"serviceName", service},
                {"consistencyType", instance.ephemeral ? "ephemeral" : "persist"},

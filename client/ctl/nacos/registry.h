@@ -64,7 +64,7 @@ class Registry {
                         std::optional<double> weight, std::optional<bool> enabled);
   // Only the names in `metadata` count.
   absl::Status DeleteOperatorMetadata(const std::string& service, const Instance& instance,
-                                      const server::nacos::Metadata& metadata);
+                                      server::nacos::Metadata metadata);
 
  private:
   using Query = http_client::Query;

@@ -82,6 +82,17 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	}
 }
 
+func TestAnEditedCopyInNacosFollowsItsOriginalAgain(t *testing.T) {
+	datum, _ := startOne(t)
+	nacos := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
+	must.Succeed(t, changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=version=1"))
+	startMirror(t, nacos.Address, datum.Address)
+	awaitInstances(t, nacos, "a:80")
+	must.Succeed(t, errors.Join(changeByHTTP(nacos, "PATCH", "a", "metadata=version=edited"),
+		changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=version=2")))
+	must.Happen(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
+}
+
 func TestTheMirrorSetsASwitchAgainThatDatumHasLost(t *testing.T) {
 	web, client := startOne(t)
 	old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
