@@ -2,6 +2,8 @@
 
 #include "client/ctl/nacos/copier.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 
@@ -172,7 +174,9 @@ struct Copier : CopyTask {
       Note(present, to.Beat(service, present));
     const bool was_sent = address.sent == std::pair(copy.weight, copy.metadata);
     const bool has_other_metadata = present.metadata != copy.metadata;
-    address.edited_rounds = was_sent && has_other_metadata ? address.edited_rounds + 1 : 0;
+    // An edit removes no name, but Nacos hides some.
+    const bool is_edited = was_sent && !std::ranges::includes(copy.metadata, present.metadata);
+    address.edited_rounds = is_edited ? address.edited_rounds + 1 : 0;
     // Nacos saves all metadata of an edited copy as the operator's, and those would never change.
     if (!to.is_datum() && plan.beats && address.edited_rounds > 3 * kRoundsToSettle)
       Note(present, to.DeleteOperatorMetadata(service, present, present.metadata));

@@ -5,6 +5,7 @@ package nacos
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -91,6 +92,28 @@ func TestAnEditedCopyInNacosFollowsItsOriginalAgain(t *testing.T) {
 	must.Succeed(t, errors.Join(changeByHTTP(nacos, "PATCH", "a", "metadata=version=edited"),
 		changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=version=2")))
 	must.Happen(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
+}
+
+// In Nacos, the delete of an operator's metadata can reset the weight and the switch.
+func TestANameThatNacosHidesIsNoEdit(t *testing.T) {
+	datum, _ := startOne(t)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: Start(t, 1).Member(0).NacosAddress})
+	var sent atomic.Int32
+	nacos := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if request.Method == "DELETE" {
+			t.Error(request.URL)
+		} else if request.Method == "POST" {
+			body, _ := io.ReadAll(request.Body)
+			request.Body = io.NopCloser(strings.NewReader(strings.Replace(string(body), "%22customInstanceId%22%3A%227%22%2C", "", 1)))
+			request.ContentLength = -1
+			sent.Add(1)
+		}
+		proxy.ServeHTTP(w, request)
+	}))
+	t.Cleanup(nacos.Close)
+	must.Succeed(t, changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=customInstanceId=7"))
+	startMirror(t, nacos.Listener.Addr().String(), datum.Address)
+	must.Happen(t, "four rounds with a beat", func() bool { return sent.Load() >= 4 })
 }
 
 func TestTheMirrorSetsASwitchAgainThatDatumHasLost(t *testing.T) {
