@@ -16,7 +16,11 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 
 namespace server::nacos {
 namespace {
@@ -26,6 +30,8 @@ constexpr std::string_view kStatusLine = "HTTP/1.1 200";
 constexpr std::string_view kEndOfHead = "\n\n";
 // An answer that is read to its end leaves no error in the instance's log.
 constexpr size_t kAnswerBytesMax = 64 << 10;
+constexpr size_t kLocationBytesMax = 2048;
+constexpr int kRedirectsMax = 3;
 
 ProbeResult ResultOfError(int error) {
   if (error == ECONNREFUSED) return ProbeResult::kRefused;
@@ -45,14 +51,38 @@ int Connect(int fd, const Probe& probe) {
   return connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to);
 }
 
+// Empty if the head has none. Requires: the name is in lower case.
+std::string FieldOf(const std::string& head, const std::string& name) {
+  const size_t line = absl::AsciiStrToLower(head).find("\n" + name + ":");
+  if (line == std::string::npos) return "";
+  const size_t value = line + name.size() + 2;
+  return std::string(
+      absl::StripAsciiWhitespace(head.substr(value, head.find('\n', value) - value)));
+}
+
+// Empty unless the location is on the same server, because no flag has allowed another.
+std::string RequestFor(std::string location, const std::string& request, int port) {
+  const size_t path = request.find(' ') + 1;
+  const size_t rest = request.find(' ', path);
+  const std::string host(absl::StripSuffix(FieldOf(request, "host"), absl::StrCat(":", port)));
+  location = location.substr(0, location.find('#'));
+  for (const std::string& own :
+       {absl::StrCat("http://", host, ":", port, "/"), absl::StrCat("http://", host, "/")}) {
+    if (absl::StartsWithIgnoreCase(location, own)) location.erase(0, own.size() - 1);
+  }
+  if (location.empty() || location.size() > kLocationBytesMax || location.starts_with("//") ||
+      location.find(':') < location.find('/') ||
+      !std::ranges::all_of(location, absl::ascii_isgraph))
+    return "";
+  const size_t folder_end = request.rfind('/', request.find_first_of("? ", path)) + 1;
+  return request.substr(0, location.starts_with('/') ? path : folder_end) + location +
+         request.substr(rest);
+}
+
 // Begin and GoOn return false when the result is final.
 class Attempt {
  public:
-  Attempt(const Probe* probe, ProbeResult* result)
-      : probe_(*probe),
-        result_(*result),
-        fd_(socket(probe->address.is_v6 ? AF_INET6 : AF_INET,
-                   SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {}
+  Attempt(const Probe* probe, ProbeResult* result) : probe_(*probe), result_(*result) {}
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;
   ~Attempt() {
@@ -60,6 +90,8 @@ class Attempt {
   }
 
   bool Begin() {
+    fd_ = socket(probe_.address.is_v6 ? AF_INET6 : AF_INET,
+                 SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd_ < 0) return End(ProbeResult::kNotTried);
     result_ = ProbeResult::kFailed;
     return Connect(fd_, probe_) == 0 || errno == EINPROGRESS || End(ResultOfError(errno));
@@ -91,12 +123,30 @@ class Attempt {
     std::array<char, 4096> buffer{};
     const ssize_t size = recv(fd_, buffer.data(), buffer.size(), 0);
     if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-    if (status_ < 200) {
+    if (status_ < 200 || MayFollow()) {
       // Lines may end with a bare LF (RFC 9112, section 2.2).
       std::remove_copy(buffer.begin(), buffer.begin() + size, std::back_inserter(head_), '\r');
       ReadStatus();
     }
+    if (MayFollow() && head_.find(kEndOfHead) != std::string::npos) return Follow();
     return (received_ += size) < kAnswerBytesMax;
+  }
+
+  // Nacos follows redirects, as from /health to /health/.
+  bool MayFollow() const {
+    return status_ / 100 == 3 && result_ != ProbeResult::kPassed && redirects_ < kRedirectsMax;
+  }
+
+  bool Follow() {
+    head_.resize(head_.find(kEndOfHead));
+    probe_.request = RequestFor(FieldOf(head_, "location"), probe_.request, probe_.port);
+    if (probe_.request.empty()) return false;
+    ++redirects_;
+    close(fd_);
+    has_sent_ = false;
+    head_.clear();
+    status_ = 0;
+    return Begin();
   }
 
   void ReadStatus() {
@@ -116,9 +166,10 @@ class Attempt {
     }
   }
 
-  const Probe& probe_;
+  Probe probe_;
   ProbeResult& result_;
-  const int fd_;
+  int fd_ = -1;
+  int redirects_ = 0;
   bool has_sent_ = false;
   // The answer up to its final status.
   std::string head_;

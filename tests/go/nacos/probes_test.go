@@ -8,7 +8,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"net/url"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -97,6 +101,35 @@ func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
 			t.Errorf("%s was probed", p.address)
 		}
 	}
+}
+
+func TestAProbeFollowsRedirectsOnlyOnItsOwnServer(t *testing.T) {
+	t.Parallel()
+	web := HTTP{Address: Start(t, 1, "--nacos-probe-networks=127.0.0.1").Member(0).NacosAddress}
+	must.Return[Response](t)(web.Call("POST", "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}}, nil))
+	must.Succeed(t, setChecker(web, "DEFAULT", `{"type":"HTTP","path":"/a/health?x=/"}`))
+	wanted := map[int]bool{}
+	for location, passes := range map[string]bool{"/a/up": true, "up#top": true, "http://HOST/a/up": true, "/again": true,
+		"/a/health": false, "/gone": false, "https://HOST/a/up": false, "//127.0.0.2/a/up": false, "http://127.0.0.2/a/up": false, "/a/up x": false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			next, moves := map[string]string{"/a/health": strings.Replace(location, "HOST", r.Host, 1), "/again": "a/up"}[r.URL.Path]
+			if moves {
+				w.Header().Set("Location", next)
+				w.WriteHeader(http.StatusMovedPermanently)
+			} else if r.URL.Path != "/a/up" {
+				w.WriteHeader(http.StatusNotFound)
+			}
+		}))
+		t.Cleanup(server.Close)
+		port := int(netip.MustParseAddrPort(server.Listener.Addr().String()).Port())
+		wanted[port] = passes
+		must.Succeed(t, changeByHTTP(web, "POST", "127.0.0.1", fmt.Sprint("ephemeral=false&port=", port, "&healthy=", !passes)))
+	}
+	must.Happen(t, "each has changed its health", func() bool {
+		var all struct{ List []instance }
+		must.Succeed(t, web.JSON("GET", "/nacos/v1/ns/catalog/instances", url.Values{"serviceName": {"orders"}, "pageNo": {"1"}, "pageSize": {"99"}}, &all))
+		return len(all.List) == len(wanted) && !slices.ContainsFunc(all.List, func(one instance) bool { return one.Healthy != wanted[one.Port] })
+	})
 }
 
 func TestProbesHaveABoundedRate(t *testing.T) {
