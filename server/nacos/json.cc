@@ -16,15 +16,15 @@ namespace {
 
 class TreeBuilder final : public nlohmann::json_sax<nlohmann::json> {
  public:
-  bool null() override { return Add(""); }
+  bool null() override { return Add("", Json::Kind::kNull); }
   bool boolean(bool value) override { return Add(value ? "true" : "false"); }
   bool number_integer(int64_t value) override { return Add(std::to_string(value)); }
   bool number_unsigned(uint64_t value) override { return Add(std::to_string(value)); }
   bool number_float(double, const std::string& text) override { return Add(text); }
   bool string(std::string& text) override { return Add(std::move(text)); }
   bool binary(binary_t&) override { return false; }
-  bool start_object(size_t) override { return Open(); }
-  bool start_array(size_t) override { return Open(); }
+  bool start_object(size_t) override { return Open(Json::Kind::kObject); }
+  bool start_array(size_t) override { return Open(Json::Kind::kList); }
   bool end_object() override { return Close(); }
   bool end_array() override { return Close(); }
   bool key(std::string& name) override {
@@ -41,12 +41,12 @@ class TreeBuilder final : public nlohmann::json_sax<nlohmann::json> {
   Json Take() { return std::move(top_.children.front()); }
 
  private:
-  bool Add(std::string text) {
-    open_.back()->children.push_back({std::exchange(name_, {}), std::move(text), {}});
+  bool Add(std::string text, Json::Kind kind = Json::Kind::kText) {
+    open_.back()->children.push_back({std::exchange(name_, {}), std::move(text), {}, kind});
     return ++values_ <= Json::kValuesMax;
   }
-  bool Open() {
-    if (!Add("")) return false;
+  bool Open(Json::Kind kind) {
+    if (!Add("", kind)) return false;
     open_.push_back(&open_.back()->children.back());
     return open_.size() <= Json::kDepthMax + 1;
   }

@@ -15,6 +15,8 @@
 namespace server::nacos {
 
 struct Json {
+  enum class Kind : uint8_t { kNull, kText, kObject, kList };
+
   static constexpr size_t kValuesMax = 100'000;
   static constexpr size_t kDepthMax = 16;
 
@@ -33,6 +35,8 @@ struct Json {
   std::string text;
   // Of an object or a list.
   std::vector<Json> children;
+  // Set by Parse, for a reader to which an empty list means more than a missing one.
+  Kind kind = Kind::kNull;
 };
 
 // False for "false", "0", "no" and "off" in any case, as in Spring. `missing` for "".

@@ -151,6 +151,11 @@ std::string Instance::Encode(const ServiceId& service) const {
   return json.Raw("metadata", EncodeMetadata(metadata)).Finish();
 }
 
+absl::Status CheckListOfInstances(const Json& json) {
+  if (json.kind == Json::Kind::kList) return absl::OkStatus();
+  return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
+}
+
 Overlay Overlay::Decode(std::string_view value) {
   if (value.empty()) return {};
   const Json json = Json::Parse(value).value_or(Json());

@@ -109,6 +109,9 @@ struct Instance {
   Metadata metadata;
 };
 
+// Another value would pass for an empty list, which concerns all instances. Errors: InvalidArgument.
+absl::Status CheckListOfInstances(const Json& json);
+
 struct Overlay {
   static Overlay Decode(std::string_view value);
   // Empty if it changes nothing, because it then needs no key.

@@ -84,11 +84,10 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
   const Json& one = request->json()["instance"];
   Registration registration = {service.Prefix()};
   if (type == "batchRegisterInstance") {
-    // It would pass for an empty list, which deregisters all.
-    if (!request->json()["instances"].text.empty())
-      return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
-    ASSIGN_OR_RETURN(registration,
-                     RegistrationOf(service, request->json()["instances"].children, account));
+    const Json& batch = request->json()["instances"];
+    // Go writes an empty list as null.
+    if (batch.kind != Json::Kind::kNull) RETURN_IF_ERROR(CheckListOfInstances(batch));
+    ASSIGN_OR_RETURN(registration, RegistrationOf(service, batch.children, account));
   } else if (type != "registerInstance" && type != "deregisterInstance") {
     return absl::InvalidArgumentError("Param 'type' is illegal");
   } else if (is_persistent || !FlagOf(one["ephemeral"].text, true)) {

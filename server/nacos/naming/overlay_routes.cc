@@ -14,8 +14,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "server/nacos/configs.h"
@@ -200,10 +198,8 @@ absl::StatusOr<HttpAnswer> ChangeMetadata(Naming* naming, bool adds, const HttpR
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Metadata metadata, MetadataOf(request));
   const std::string list = request["instances"].empty() ? "[]" : request["instances"];
-  // A text, null or {} would pass for an empty list, which means all.
-  if (!absl::StartsWith(absl::StripLeadingAsciiWhitespace(list), "["))
-    return absl::InvalidArgumentError("Param 'instances' is illegal, it needs a list");
   ASSIGN_OR_RETURN(const Json named, Json::Parse(list));
+  RETURN_IF_ERROR(CheckListOfInstances(named));
   std::set<std::string> addresses;
   for (const Json& json : named.children) {
     ASSIGN_OR_RETURN(const Instance instance, Instance::Of(json));

@@ -217,3 +217,14 @@ func TestVersion1ReadsSlipsAsNacosDoes(t *testing.T) {
 		wantCode(t, noList, err, 400)
 	}
 }
+
+func TestABatchThatIsNoListDeregistersNothing(t *testing.T) {
+	web, _ := startOne(t)
+	connection := Connect(t, web.Address, clientIP)
+	must.Succeed(t, connection.Register("orders", At("a", nil)))
+	for _, noList := range []any{"", "[]", 0, Fields{}} {
+		err := connection.Call("BatchInstanceRequest", orders(Fields{"type": "batchRegisterInstance", "instances": noList}), nil)
+		wantCode(t, fmt.Sprintf("%#v", noList), err, 400)
+	}
+	wantInstances(t, web.Address, "a:80")
+}
