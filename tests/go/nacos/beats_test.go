@@ -58,7 +58,6 @@ func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
 	wantBeat(t, web(0), "a", "", 20404)
 }
 
-// Python's HTTP client registers in the cluster "None", and names none in its beats.
 func TestAFlawInABeatMattersOnlyIfItMustRegister(t *testing.T) {
 	web, _ := startOne(t)
 	const flawed = `{"ip":"a","port":80.0,"weight":-1}`
@@ -68,6 +67,7 @@ func TestAFlawInABeatMattersOnlyIfItMustRegister(t *testing.T) {
 	wantBeat(t, web, "", flawed, 10200)
 }
 
+// Python's HTTP client registers in the cluster "None", and names none in its beats.
 func TestAFullBeatWithoutAClusterKeepsAnInstanceDisabled(t *testing.T) {
 	web, _ := startOne(t)
 	must.Succeed(t, changeByHTTP(web, "POST", "a", "clusterName=None&enable=False"))
@@ -159,7 +159,7 @@ func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
 	must.Happen(t, "one overlay ends", func() bool {
 		must.Succeed(t, errors.Join(changeByHTTP(web, "POST", "crashes", ""), changeByHTTP(web, "DELETE", "crashes", "")))
 		time.Sleep(3 * time.Second)
-		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count <= 3
+		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 3
 	})
 	must.Succeed(t, changeByHTTP(web, "POST", "crashes", ""))
 	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "enabled=true"))

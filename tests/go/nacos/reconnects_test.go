@@ -3,11 +3,13 @@
 package nacos
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -125,6 +127,27 @@ func TestOnlyWhatAReconnectRepeatsPassesALimitOfRequests(t *testing.T) {
 		_ = connection.Register("s0", At("a", Fields{"at": time.Now().String()}))
 		return refusalsOfLimit(member) > 0
 	})
+}
+
+// rawHeader passes the check of names that gRPC makes for other metadata.
+type rawHeader string
+
+func (name rawHeader) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{string(name): "1"}, nil
+}
+
+func (rawHeader) RequireTransportSecurity() bool { return false }
+
+func TestAClientCannotMarkItsCallsAsUncounted(t *testing.T) {
+	_, client := startOne(t)
+	setLimit(t, client, "--requests=1")
+	kv := etcdserverpb.NewKVClient(client.ActiveConnection())
+	for _, mark := range []rawHeader{"datum\nuncounted", "datum-uncounted"} {
+		must.Happen(t, "a marked call fails", func() bool {
+			_, err := kv.Put(patient(t), &etcdserverpb.PutRequest{Key: []byte("/nacos/x")}, grpc.PerRPCCredentials(mark))
+			return err != nil
+		})
+	}
 }
 
 func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
