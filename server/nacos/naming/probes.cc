@@ -20,7 +20,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 
 namespace server::nacos {
 namespace {
@@ -64,14 +63,22 @@ std::string FieldOf(const std::string& head, const std::string& name) {
 std::string RequestFor(std::string location, const std::string& request, int port) {
   const size_t path = request.find(' ') + 1;
   const size_t rest = request.find(' ', path);
-  const std::string host(absl::StripSuffix(FieldOf(request, "host"), absl::StrCat(":", port)));
   location = location.substr(0, location.find('#'));
-  for (const std::string& own :
-       {absl::StrCat("http://", host, ":", port, "/"), absl::StrCat("http://", host, "/")}) {
-    if (absl::StartsWithIgnoreCase(location, own)) location.erase(0, own.size() - 1);
+  if (absl::StartsWithIgnoreCase(location, "http://")) location.erase(0, location.find('/'));
+  if (location.starts_with("//")) {
+    const size_t end = std::min(location.find_first_of("/?", 2), location.size());
+    const std::string server = location.substr(2, end - 2);
+    const std::string host = FieldOf(request, "host");
+    const std::string own_port = absl::StrCat(":", port);
+    // A URL leaves out the port 80, and an operator's header `Host` may leave out any.
+    if (!absl::EqualsIgnoreCase(server, host) && !absl::EqualsIgnoreCase(server + ":80", host) &&
+        !absl::EqualsIgnoreCase(server, host + own_port))
+      return "";
+    location.erase(0, end);
+    if (!location.starts_with('/')) location.insert(0, "/");
   }
-  if (location.empty() || location.size() > kLocationBytesMax || location.starts_with("//") ||
-      location.find(':') < location.find('/') ||
+  if (location.empty() || location.size() > kLocationBytesMax ||
+      location.find(':') < location.find_first_of("/?") ||
       !std::ranges::all_of(location, absl::ascii_isgraph))
     return "";
   const size_t folder_end = request.rfind('/', request.find_first_of("? ", path)) + 1;
@@ -139,8 +146,11 @@ class Attempt {
 
   bool Follow() {
     head_.resize(head_.find(kEndOfHead));
-    probe_.request = RequestFor(FieldOf(head_, "location"), probe_.request, probe_.port);
-    if (probe_.request.empty()) return false;
+    const std::string location = FieldOf(head_, "location");
+    if (location.empty()) return false;
+    probe_.request = RequestFor(location, probe_.request, probe_.port);
+    // The instance lives, and has said nothing against its health.
+    if (probe_.request.empty()) return End(ProbeResult::kPassed);
     ++redirects_;
     close(fd_);
     has_sent_ = false;

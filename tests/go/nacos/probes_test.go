@@ -109,8 +109,13 @@ func TestAProbeFollowsRedirectsOnlyOnItsOwnServer(t *testing.T) {
 	must.Return[Response](t)(web.Call("POST", "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}}, nil))
 	must.Succeed(t, setChecker(web, "DEFAULT", `{"type":"HTTP","path":"/a/health?x=/"}`))
 	wanted := map[int]bool{}
-	for location, passes := range map[string]bool{"/a/up": true, "up#top": true, "http://HOST/a/up": true, "/again": true,
-		"/a/health": false, "/gone": false, "https://HOST/a/up": false, "//127.0.0.2/a/up": false, "http://127.0.0.2/a/up": false, "/a/up x": false} {
+	locations := map[string]bool{"up#top": true, "gone?at=1:2": false, "/again": true, "/a/health": false, "": false,
+		"http://HOST": false, "http://HOST?a=/up": false, "/a/gone x": true}
+	for server, isOwn := range map[string]bool{"": true, "http://HOST": true, "HTTP://HOST": true, "//HOST": true,
+		"https://HOST": false, "http://127.0.0.1": false, "//127.0.0.2": false, "http://HOST@127.0.0.2": false} {
+		locations[server+"/a/up"], locations[server+"/gone"] = true, !isOwn
+	}
+	for location, passes := range locations {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			next, moves := map[string]string{"/a/health": strings.Replace(location, "HOST", r.Host, 1), "/again": "a/up"}[r.URL.Path]
 			if moves {
