@@ -26,6 +26,20 @@ bool IsOfPythonClient(const rpc::Call& call, const Json& body) {
          is_blank("requestId") && is_blank("module");
 }
 
+// Python's client ignores the end of its stream. In a health check, it takes kNoSession for a pass.
+// In another call, kNoSession starts a reconnect beside that of the health check, and the two
+// cancel each other's tasks for good. After this error, only the health check reconnects.
+absl::Status NoStream() { return absl::UnavailableError("datum: the connection has no stream"); }
+
+void RequireStream(Sessions* sessions, const GrpcRoutes::Request& request,
+                   GrpcRoutes::SessionHandler handler) {
+  sessions->Await(request->client(),
+                  [handler = std::move(handler), request](const std::shared_ptr<Session>& session) {
+                    if (session == nullptr) return request->Answer(NoStream());
+                    handler(request, session);
+                  });
+}
+
 }  // namespace
 
 void GrpcRequest::Answer(absl::StatusOr<JsonObject> fields) const {
@@ -68,12 +82,9 @@ GrpcRoutes::GrpcRoutes(const Backend* backend, Sessions* sessions)
                                         done = std::move(done)] { Dispatch(call, bytes, done); });
       });
   Add("HealthCheckRequest", "HealthCheckResponse", [sessions](const Request& request) {
-    sessions->Await(request->client(), [request](const std::shared_ptr<Session>& session) {
-      // Python's client ignores the end of its stream, and takes kNoSession for a pass.
-      if (session == nullptr)
-        return request->Answer(absl::UnavailableError("datum: the connection has no stream"));
+    RequireStream(sessions, request, [](const Request& asked, const auto& session) {
       session->Hear();
-      request->Answer(JsonObject());
+      asked->Answer(JsonObject());
     });
   });
 }
@@ -122,11 +133,16 @@ void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
       is_served ? route->second.first : "ErrorResponse", std::move(done));
   if (const absl::Status claimed = request->ClaimMemory(); !claimed.ok())
     return request->Answer(claimed);
-  // Python's client ignores the end of its stream, and sends no health check while calls succeed.
-  if (is_served && IsOfPythonClient(call, request->json()) &&
-      !metadata.type().ends_with("CheckRequest")) {
-    return AwaitSession(
-        request, [route](const Request& asked, const auto&) { route->second.second(asked); });
+  if (is_served && IsOfPythonClient(call, request->json())) {
+    // Its health check does not wait, because a reconnect would cancel the task that has sent it.
+    if (metadata.type() == "HealthCheckRequest" && sessions_->Find(request->client()) == nullptr)
+      return request->Answer(NoStream());
+    // It sends no health check while calls succeed.
+    if (!metadata.type().ends_with("CheckRequest")) {
+      return RequireStream(sessions_, request, [route](const Request& asked, const auto&) {
+        route->second.second(asked);
+      });
+    }
   }
   if (is_served) return route->second.second(request);
   if (!parsed.ok()) return request->Fail(kBadJson, std::string(parsed.message()));

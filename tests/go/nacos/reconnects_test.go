@@ -30,8 +30,25 @@ func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
 	python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
 	defer python.Close()
 	must.Succeed(t, python.Call("ServiceQueryRequest", orders(Fields{}), nil))
-	ofClient := orders(Fields{"requestId": "", "module": ""})
-	wantCode(t, "the query of a client that sends no health checks", python.Call("ServiceQueryRequest", ofClient, nil), 301)
+	// The code 301 would start a second reconnect, which cancels the client's health checks for good.
+	for _, call := range []string{"ServiceQueryRequest", "SubscribeServiceRequest"} {
+		if err := python.Call(call, orders(Fields{"requestId": "", "module": ""}), nil); status.Code(err) != codes.Unavailable {
+			t.Errorf("%s of a client that sends no health checks while calls succeed gets %v", call, err)
+		}
+	}
+	waiting := make(chan error, 1)
+	go func() {
+		waiting <- python.Call("ServiceQueryRequest", orders(Fields{"requestId": "", "module": ""}), nil)
+	}()
+	for range 2 {
+		if err := python.Call("HealthCheckRequest", Fields{"requestId": "", "module": ""}, nil); status.Code(err) != codes.Unavailable {
+			t.Errorf("its health check gets %v", err)
+		}
+	}
+	if len(waiting) > 0 {
+		t.Error("its health checks wait for a stream, as its other calls do")
+	}
+	<-waiting
 }
 
 func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.T) {

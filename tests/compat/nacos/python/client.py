@@ -43,7 +43,9 @@ async def run_naming(naming: nacos.NacosNamingService, verb: str, name: str, ip:
             nacos.SubscribeServiceParam(service_name=name, subscribe_callback=heard_instances))
         return "true"
     if verb == "query":
-        await naming.list_services(nacos.ListServiceParam())
+        # A call during a reconnect starts a second one, which can end the client's registrations.
+        if await naming.server_health():
+            await naming.list_services(nacos.ListServiceParam())
         return "true"
     if verb == "join":
         joining = nacos.RegisterInstanceParam(service_name=name, ip=ip, port=80)
