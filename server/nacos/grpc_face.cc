@@ -26,18 +26,11 @@ bool IsOfPythonClient(const rpc::Call& call, const Json& body) {
          is_blank("requestId") && is_blank("module");
 }
 
-// Python's client ignores the end of its stream. In a health check, it takes kNoSession for a pass.
-// In another call, kNoSession starts a reconnect beside that of the health check, and the two
-// cancel each other's tasks for good. After this error, only the health check reconnects.
+// For a health check. Python's client takes kNoSession for a pass.
 absl::Status NoStream() { return absl::UnavailableError("datum: the connection has no stream"); }
 
-void RequireStream(Sessions* sessions, const GrpcRoutes::Request& request,
-                   GrpcRoutes::SessionHandler handler) {
-  sessions->Await(request->client(),
-                  [handler = std::move(handler), request](const std::shared_ptr<Session>& session) {
-                    if (session == nullptr) return request->Answer(NoStream());
-                    handler(request, session);
-                  });
+void FailWithoutSession(const GrpcRequest& request) {
+  request.Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
 }
 
 }  // namespace
@@ -82,9 +75,10 @@ GrpcRoutes::GrpcRoutes(const Backend* backend, Sessions* sessions)
                                         done = std::move(done)] { Dispatch(call, bytes, done); });
       });
   Add("HealthCheckRequest", "HealthCheckResponse", [sessions](const Request& request) {
-    RequireStream(sessions, request, [](const Request& asked, const auto& session) {
+    sessions->Await(request->client(), [request](const std::shared_ptr<Session>& session) {
+      if (session == nullptr) return request->Answer(NoStream());
       session->Hear();
-      asked->Answer(JsonObject());
+      request->Answer(JsonObject());
     });
   });
 }
@@ -104,14 +98,32 @@ void GrpcRoutes::AddWithSession(const std::string& request_type, std::string res
 void GrpcRoutes::AwaitSession(const Request& request, SessionHandler handler) const {
   sessions_->Await(request->client(), [handler = std::move(handler),
                                        request](const std::shared_ptr<Session>& session) {
-    if (session == nullptr)
-      return request->Fail(GrpcRequest::kNoSession, "Connection is unregistered.");
+    if (session == nullptr) return FailWithoutSession(*request);
     handler(request, session);
   });
 }
 
-void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
-                          rpc::UnaryDone done) const {
+void GrpcRoutes::ServePythonWithoutStream(const std::string& type, const Request& request,
+                                          const Handler& handler) {
+  const auto& connection = request->client().account();
+  if (type == "ServerCheckRequest") {
+    missing_streams_.NoteOpening(connection, backend_.clock->Now());
+    return handler(request);
+  }
+  const MissingStreams::State state = missing_streams_.NoteCall(connection, backend_.clock->Now());
+  const bool is_check = type == "HealthCheckRequest";
+  if (state == MissingStreams::State::kOpening) {
+    if (is_check) return handler(request);
+    return AwaitSession(request, [&handler](const Request& asked, const auto&) { handler(asked); });
+  }
+  // The error that starts a reconnect after a health check starts none after another call, and the
+  // other way round.
+  if (is_check == (state == MissingStreams::State::kMustReconnect))
+    return request->Answer(NoStream());
+  FailWithoutSession(*request);
+}
+
+void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes, rpc::UnaryDone done) {
   const absl::Status serving = backend_.check_serving();
   if (!serving.ok()) return done(serving, "");
   const absl::StatusOr<datum::nacos::Payload> payload = rpc::Decode<datum::nacos::Payload>(bytes);
@@ -133,17 +145,10 @@ void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes,
       is_served ? route->second.first : "ErrorResponse", std::move(done));
   if (const absl::Status claimed = request->ClaimMemory(); !claimed.ok())
     return request->Answer(claimed);
-  if (is_served && IsOfPythonClient(call, request->json())) {
-    // Its health check does not wait, because a reconnect would cancel the task that has sent it.
-    if (metadata.type() == "HealthCheckRequest" && sessions_->Find(request->client()) == nullptr)
-      return request->Answer(NoStream());
-    // It sends no health check while calls succeed.
-    if (!metadata.type().ends_with("CheckRequest")) {
-      return RequireStream(sessions_, request, [route](const Request& asked, const auto&) {
-        route->second.second(asked);
-      });
-    }
-  }
+  // Python's client ignores the end of its stream, and sends no health check while calls succeed.
+  if (is_served && IsOfPythonClient(call, request->json()) &&
+      sessions_->Find(request->client()) == nullptr)
+    return ServePythonWithoutStream(metadata.type(), request, route->second.second);
   if (is_served) return route->second.second(request);
   if (!parsed.ok()) return request->Fail(kBadJson, std::string(parsed.message()));
   request->Fail(kUnknownType, "RequestHandler Not Found");

@@ -17,6 +17,7 @@
 #include "rpc/handler.h"
 #include "server/nacos/client.h"
 #include "server/nacos/json.h"
+#include "server/nacos/missing_streams.h"
 #include "server/nacos/session.h"
 
 namespace server::nacos {
@@ -83,10 +84,13 @@ class GrpcRoutes {
   const rpc::Registry& methods() const { return methods_; }
 
  private:
-  void Dispatch(const rpc::Call& call, const std::string& bytes, rpc::UnaryDone done) const;
+  void Dispatch(const rpc::Call& call, const std::string& bytes, rpc::UnaryDone done);
+  void ServePythonWithoutStream(const std::string& type, const Request& request,
+                                const Handler& handler);
 
   const Backend& backend_;
   Sessions* const sessions_;
+  MissingStreams missing_streams_;
   // The type of the response and the handler, by the type of the request.
   std::map<std::string, std::pair<std::string, Handler>> routes_;
   rpc::Registry methods_;

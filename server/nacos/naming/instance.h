@@ -109,7 +109,7 @@ struct Instance {
   Metadata metadata;
 };
 
-// Another value would pass for an empty list, which concerns all instances. Errors: InvalidArgument.
+// Another value would pass for an empty list, which means all. Errors: InvalidArgument.
 absl::Status CheckListOfInstances(const Json& json);
 
 struct Overlay {

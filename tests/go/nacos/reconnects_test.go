@@ -4,7 +4,9 @@ package nacos
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,25 +32,41 @@ func TestAClientWithoutAStreamMustReconnect(t *testing.T) {
 	python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
 	defer python.Close()
 	must.Succeed(t, python.Call("ServiceQueryRequest", orders(Fields{}), nil))
-	// The code 301 would start a second reconnect, which cancels the client's health checks for good.
-	for _, call := range []string{"ServiceQueryRequest", "SubscribeServiceRequest"} {
-		if err := python.Call(call, orders(Fields{"requestId": "", "module": ""}), nil); status.Code(err) != codes.Unavailable {
-			t.Errorf("%s of a client that sends no health checks while calls succeed gets %v", call, err)
+}
+
+// Two reconnects would cancel each other's tasks.
+func TestPythonsClientWithoutAStreamReconnectsOnce(t *testing.T) {
+	web, _ := startOne(t)
+	const check, query = "HealthCheckRequest", "ServiceQueryRequest"
+	for _, first := range []string{check, query, "SubscribeServiceRequest"} {
+		python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
+		defer python.Close()
+		reconnects := func(call string) bool {
+			err := python.Call(call, orders(Fields{"requestId": "", "module": ""}), nil)
+			if status.Code(err) != codes.Unavailable && CodeOf(err) != 301 {
+				t.Fatalf("%s gets %v", call, err)
+			}
+			return (call == check) == (status.Code(err) == codes.Unavailable)
+		}
+		if got := []bool{reconnects(first), reconnects(check), reconnects(query)}; !slices.Equal(got, []bool{true, false, false}) {
+			t.Errorf("%s, a check and a query start a reconnect: %v", first, got)
+		}
+		if first == check {
+			must.Happen(t, "a client that has missed the error gets it again", func() bool { return reconnects(query) })
 		}
 	}
-	waiting := make(chan error, 1)
-	go func() {
-		waiting <- python.Call("ServiceQueryRequest", orders(Fields{"requestId": "", "module": ""}), nil)
-	}()
-	for range 2 {
-		if err := python.Call("HealthCheckRequest", Fields{"requestId": "", "module": ""}, nil); status.Code(err) != codes.Unavailable {
-			t.Errorf("its health check gets %v", err)
-		}
-	}
-	if len(waiting) > 0 {
-		t.Error("its health checks wait for a stream, as its other calls do")
-	}
-	<-waiting
+}
+
+func TestPythonsClientMayCallBeforeItsStreamArrives(t *testing.T) {
+	web, _ := startOne(t)
+	python := must.Return[*GRPC](t)(Open(web.Address, grpc.WithUserAgent("grpc-python-asyncio/1.66.1")))
+	defer python.Close()
+	ofClient := orders(Fields{"requestId": "", "module": ""})
+	must.Succeed(t, python.Call("ServerCheckRequest", ofClient, nil))
+	answer := make(chan error, 1)
+	go func() { answer <- python.Call("ServiceQueryRequest", ofClient, nil) }()
+	time.Sleep(100 * time.Millisecond)
+	must.Succeed(t, errors.Join(python.SetUp(clientIP), <-answer))
 }
 
 func TestAClientThatStartsWithAnOldTokenOrWithoutARightMustReconnect(t *testing.T) {

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/nacos/missing_streams.h"
+
+#include <chrono>
+
+namespace server::nacos {
+namespace {
+
+// A reconnect takes 3 s for each member that is down.
+constexpr base::Duration kReconnectTime = std::chrono::seconds(10);
+
+}  // namespace
+
+void MissingStreams::NoteOpening(const Connection& connection, base::TimePoint now) {
+  const std::lock_guard lock(mutex_);
+  Remember(connection, State::kOpening, now);
+}
+
+MissingStreams::State MissingStreams::NoteCall(const Connection& connection, base::TimePoint now) {
+  const std::lock_guard lock(mutex_);
+  const auto known = known_.find(connection);
+  if (known != known_.end() && now < known->second.until) return known->second.state;
+  Remember(connection, State::kReconnects, now);
+  return State::kMustReconnect;
+}
+
+void MissingStreams::Remember(const Connection& connection, State state, base::TimePoint now) {
+  if (now >= sweep_at_) {
+    std::erase_if(known_, [now](const auto& each) { return now >= each.second.until; });
+    sweep_at_ = now + kReconnectTime;
+  }
+  known_[connection] = {state, now + kReconnectTime};
+}
+
+}  // namespace server::nacos
