@@ -9,6 +9,8 @@ namespace {
 
 // A reconnect takes 3 s for each member that is down.
 constexpr base::Duration kReconnectTime = std::chrono::seconds(10);
+// Closed connections count too. The client of a further one may reconnect more than once.
+constexpr size_t kConnectionsMax = 16'384;
 
 }  // namespace
 
@@ -30,7 +32,7 @@ void MissingStreams::Remember(const Connection& connection, State state, base::T
     std::erase_if(known_, [now](const auto& each) { return now >= each.second.until; });
     sweep_at_ = now + kReconnectTime;
   }
-  known_[connection] = {state, now + kReconnectTime};
+  if (known_.size() < kConnectionsMax) known_[connection] = {state, now + kReconnectTime};
 }
 
 }  // namespace server::nacos
