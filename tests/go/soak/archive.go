@@ -65,11 +65,16 @@ func (s *soak) checkArchive(ctx context.Context, c *cluster) error {
 	// The rate of writes is bounded, so a bounded age bounds the size.
 	return waitFor("old objects to expire", func() (bool, error) {
 		bytes, age, err := measureArchive(c.archive)
+		if err != nil {
+			return false, err
+		}
 		if age > 3*archiveWindow() {
+			// Without writes, the archive notes only each minute that time has passed.
+			_, err = archiveAll(ctx, c)
 			return false, err
 		}
 		s.options.Print("the archive has %d MiB from %v", bytes>>20, age.Round(time.Second))
-		return true, err
+		return true, nil
 	})
 }
 
