@@ -100,7 +100,7 @@ func TestParkedPollsNeedLittleMemory(t *testing.T) {
 
 func TestBatchesThatWaitForTheirStreamClaimTheirMemory(t *testing.T) {
 	t.Parallel()
-	member := Start(t, 1, "--rpc-memory-bytes=67108864").Member(0)
+	member := Start(t, 1).Member(0)
 	connection := must.Return[*GRPC](t)(Open(member.NacosAddress))
 	defer connection.Close()
 	var batch []Fields
@@ -108,17 +108,16 @@ func TestBatchesThatWaitForTheirStreamClaimTheirMemory(t *testing.T) {
 		batch = append(batch, Fields{"ip": "a", "port": port + 1})
 	}
 	// Each key repeats this name, so a batch needs 4 MiB.
-	service, answers := strings.Repeat("/", 512), make(chan error)
-	for range 40 {
-		go func() { answers <- connection.Register(service, batch...) }()
-	}
-	var all string
-	for range 40 {
-		all += fmt.Sprintln(<-answers)
-	}
-	if !strings.Contains(all, "memory") {
-		t.Error(all)
-	}
+	service := strings.Repeat("/", 512)
+	go func() {
+		// One batch waits at a time, until the connection is closed.
+		for code := 301; code == 301; {
+			code = CodeOf(connection.Register(service, batch...))
+		}
+	}()
+	must.Happen(t, "the claim of a batch", func() bool {
+		return must.Return[float64](t)(member.Metric(`datum_memory_used_bytes{use="requests"}`)) >= 4<<20
+	})
 }
 
 func wantPeakBelow(t *testing.T, mebibytes int, member *launcher.Member) {
