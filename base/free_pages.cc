@@ -2,8 +2,12 @@
 
 #include "base/free_pages.h"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <fstream>
 #include <string>
 
 // jemalloc's. Builds with a sanitizer have none.
@@ -13,6 +17,11 @@ namespace base {
 namespace {
 
 constexpr uint64_t kLargeJobBytes = 4 << 20;
+// Threads can fill about so much in one pause.
+constexpr uint64_t kRoomBytesMin = 128 << 20;
+constexpr Duration kWatchPause = std::chrono::milliseconds(100);
+// MALLCTL_ARENAS_ALL.
+constexpr unsigned kAllArenas = 4096;
 
 template <typename Number>
 bool Read(const char* name, Number* number) {
@@ -25,17 +34,38 @@ uint64_t AllocatedByThread() {
   return Read("thread.allocated", &bytes) ? bytes : 0;
 }
 
+void Purge(unsigned arena) {
+  mallctl(("arena." + std::to_string(arena) + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
+}
+
+// The kernel can drop the pages of files by itself. 0 without /proc.
+uint64_t AnonymousBytes() {
+  uint64_t all = 0;
+  uint64_t resident = 0;
+  uint64_t of_files = 0;
+  std::ifstream("/proc/self/statm") >> all >> resident >> of_files;
+  return (resident - of_files) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
 }  // namespace
 
 void ReleaseFreePages() {
-  if (unsigned arena = 0; Read("thread.arena", &arena))
-    mallctl(("arena." + std::to_string(arena) + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
+  if (unsigned arena = 0; Read("thread.arena", &arena)) Purge(arena);
 }
 
 void RunAndReleasePages(const std::function<void()>& job) {
   const uint64_t before = AllocatedByThread();
   job();
   if (AllocatedByThread() - before > kLargeJobBytes) ReleaseFreePages();
+}
+
+FreePageWatch::FreePageWatch(uint64_t memory_bytes) {
+  if (mallctl == nullptr) return;
+  thread_.Repeat("free pages", [memory_bytes] {
+    if (AnonymousBytes() + std::max(kRoomBytesMin, memory_bytes / 4) > memory_bytes)
+      Purge(kAllArenas);
+    return kWatchPause;
+  });
 }
 
 }  // namespace base

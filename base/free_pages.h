@@ -7,7 +7,10 @@
 
 #pragma once
 
+#include <cstdint>
 #include <functional>
+
+#include "base/worker.h"
 
 namespace base {
 
@@ -16,5 +19,14 @@ void ReleaseFreePages();
 
 // Runs the job, and calls ReleaseFreePages if the job has allocated some megabytes.
 void RunAndReleasePages(const std::function<void()>& job);
+
+// Gives those of all threads back whenever the process comes near its memory limit.
+class FreePageWatch {
+ public:
+  explicit FreePageWatch(uint64_t memory_bytes);
+
+ private:
+  Worker thread_;
+};
 
 }  // namespace base

@@ -86,7 +86,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
          const std::shared_ptr<const Tokens>& tokens, const oidc::Settings& issuers,
          std::unique_ptr<Logger> audit_log, PreparedArchive archive, start::Notes notes,
          Signals signals)
-    : member_(config, std::move(storage), std::move(tls), [this, signals] { OnEnd(signals); }),
+    : free_pages_(config.memory_bytes),
+      member_(config, std::move(storage), std::move(tls), [this, signals] { OnEnd(signals); }),
       calls_(&member_, tokens, issuers, std::move(audit_log)),
       services_(&member_, &calls_),
       archiving_(&member_, &calls_, std::move(archive),

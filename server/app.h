@@ -12,6 +12,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/free_pages.h"
 #include "server/config/config.h"
 #include "server/http/gateway.h"
 #include "server/http/health.h"
@@ -74,6 +75,7 @@ class App {
   void OnEnd(const Signals& signals) const;
 
   std::shared_ptr<void> etcd_lock_;
+  base::FreePageWatch free_pages_;
   LocalMember member_;
   ClientCalls calls_;
   Services services_;

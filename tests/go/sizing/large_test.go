@@ -222,7 +222,7 @@ func TestAWriteWithTooLargeAResponseGetsAFinalError(t *testing.T) {
 }
 
 func TestLargeAnswersTakeTurns(t *testing.T) {
-	// By default, jemalloc keeps the freed memory of each thread for some seconds.
+	// These reads fill the memory faster than the member gives free pages back.
 	t.Setenv("MALLOC_CONF", "dirty_decay_ms:0")
 	const clients = 8
 	s := startSmall(t, fmt.Sprint("--read-threads=", clients))
@@ -231,5 +231,27 @@ func TestLargeAnswersTakeTurns(t *testing.T) {
 	inParallel(t, clients, func(int) error {
 		_, err := s.client.Txn(s.ctx).Then(ranges...).Commit()
 		return err
+	})
+}
+
+func TestThreadsKeepNoFreePagesNearTheLimit(t *testing.T) {
+	const clients = 8
+	// Pages would also go back after some seconds, but too late.
+	t.Setenv("MALLOC_CONF", "dirty_decay_ms:3600000,narenas:32")
+	member := launcher.ForTest(t, 1, fmt.Sprint("--memory-bytes=", smallMemory), fmt.Sprint("--read-threads=", clients),
+		"--election-timeout=30000").Member(0)
+	client := must.Return[*clientv3.Client](t)(launcher.Connect(member.Endpoint()))
+	defer client.Close()
+	s := &small{t: t, ctx: patient(t), client: client}
+	s.fill(30)
+	ranges := slices.Repeat([]clientv3.Op{clientv3.OpGet("a", clientv3.WithPrefix())}, 16)
+	inParallel(t, clients, func(int) error {
+		_, err := client.Txn(s.ctx).Then(ranges...).Commit()
+		return err
+	})
+	must.Happen(t, "half of the memory is free", func() bool {
+		used, err := member.Memory("RssAnon")
+		must.Succeed(t, err)
+		return used <= smallMemory/2
 	})
 }
