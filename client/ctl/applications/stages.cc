@@ -15,8 +15,10 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/applications.h"
+#include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/json.h"
+#include "store/policy/stages.h"
 
 namespace client {
 namespace {
@@ -158,7 +160,12 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
     shown.clear_progress();
   }
   PrintRollout(*command, shown);
-  return kDone;
+  if (!wanted.follows || !shown.proposal().has_wait()) return kDone;
+  std::cout.flush();
+  command->arguments.keys.wait_timeout =
+      absl::Milliseconds(store::OrOneMinute(shown.proposal().wait().timeout_ms()));
+  const absl::Status judged = AwaitVerdict(*command, shown.proposal().revision());
+  return judged.ok() ? kDone : Fail(judged, kFailed);
 }
 
 }  // namespace
@@ -244,7 +251,7 @@ void AddRollout(CLI::App* parent, Arguments* arguments) {
     return verb;
   };
   add("show", SteerRequest::NONE, "Prints the stage, its applications, and why it waits")
-      ->add_flag("--wait", wanted->follows, "follow it to its end, and fail unless it is written");
+      ->add_flag("--wait", wanted->follows, "follow it to its end, and fail if its `apply` would");
   add("pause", SteerRequest::PAUSE, "Stops the bake time. The stage keeps the values");
   add("resume", SteerRequest::RESUME, "Goes on, and replaces applications that have stopped");
   add("promote", SteerRequest::PROMOTE,

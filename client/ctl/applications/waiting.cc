@@ -135,6 +135,35 @@ auto AfterPolls(Call call) {
   }
 }
 
+// The parts of `outer` that the applications follow.
+std::set<std::string> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
+  std::set<std::string> all;
+  for (const MemberApplications& member : listing.members()) {
+    for (const Application& application : member.applications()) {
+      for (const std::string& prefix : application.report().prefixes()) {
+        if (prefix.starts_with(outer) || outer.starts_with(prefix))
+          all.insert(std::max(prefix, outer));
+      }
+    }
+  }
+  return all;
+}
+
+// 0 if no key has ever had the prefix. 1 if a compaction may have dropped the change.
+absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
+  datum::config::HistoryRequest request;
+  request.set_key(PrefixOf(prefix).key());
+  request.set_range_end(PrefixOf(prefix).range_end());
+  request.mutable_at()->set_revision(at);
+  request.set_limit(1);
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page, AfterPolls([&] { return client.History(request); }));
+    if (!page.changes().empty()) return page.changes(0).mod_revision();
+    if (page.next().empty()) return page.compact_revision() > 0 ? 1 : 0;
+    request.set_page(page.next());
+  }
+}
+
 // The cluster judges and undoes a change. This class does so where the cluster cannot: before
 // format 7, beyond its bounds, and if there is nothing to write.
 class Waiter {
@@ -150,6 +179,7 @@ class Waiter {
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
     if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
+    if (written == 0) RETURN_IF_ERROR(FindEarlierChanges());
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
@@ -182,11 +212,26 @@ class Waiter {
 
   // Without a write, the applications must have the keys as they are. So a second run of a refused
   // change fails too.
-  Verdicts VerdictsOn(int64_t written) const {
-    Verdicts::Keys keys;
-    for (const std::string& key : plan_.Keys(written == 0 ? Plan::kAll : Plan::kChanged)) {
-      keys.emplace_back(key, written == 0 ? plan_.present().Find(key)->mod_revision() : written);
+  absl::Status FindEarlierChanges() {
+    bool deletes = plan_.owns_prefix();
+    for (const std::string& key : plan_.Keys(Plan::kAll)) {
+      const datum::config::Change* const datum = plan_.present().Find(key);
+      deletes |= datum == nullptr;
+      if (datum != nullptr) earlier_.emplace_back(key, datum->mod_revision());
     }
+    if (!deletes) return absl::OkStatus();
+    // No key is left of a delete, so the applications must have the last change of their prefixes.
+    for (const std::string& prefix : PrefixesWithin(plan_.prefix(), listing_)) {
+      ASSIGN_OR_RETURN(const int64_t revision,
+                       LastChangeOf(*command_.client, prefix, plan_.present().revision));
+      earlier_.emplace_back(prefix, revision);
+    }
+    return absl::OkStatus();
+  }
+
+  Verdicts VerdictsOn(int64_t written) const {
+    Verdicts::Keys keys = earlier_;
+    for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
     Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
     verdicts.Take(listing_, clock_.Now());
     return verdicts;
@@ -263,6 +308,8 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
+  // Empty unless there is nothing to write.
+  Verdicts::Keys earlier_;
 };
 
 }  // namespace
@@ -280,8 +327,11 @@ absl::Status AwaitProposal(const Command& command, datum::policy::Proposal propo
     ASSIGN_OR_RETURN(proposal, FollowProposal(command, proposal));
     ProgressOutput(command) << "Written as revision " << proposal.revision() << "\n" << std::flush;
   }
-  ASSIGN_OR_RETURN(const Outcome outcome,
-                   AwaitOutcome(command, proposal.revision(), &Outcome::has_verdict));
+  return AwaitVerdict(command, proposal.revision());
+}
+
+absl::Status AwaitVerdict(const Command& command, int64_t revision) {
+  ASSIGN_OR_RETURN(const Outcome outcome, AwaitOutcome(command, revision, &Outcome::has_verdict));
   const absl::Status judged = Announce(command, outcome.verdict());
   if (!judged.ok())
     return absl::AbortedError(absl::StrCat(judged.message(), ". ", FateOf(command, outcome)));

@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "client/ctl/command.h"
@@ -18,5 +19,8 @@ int WriteAndWait(const Command& command, Plan* plan, const std::string& message,
 
 // With --wait, follows a proposal through its review and its stages, and then does the same.
 absl::Status AwaitProposal(const Command& command, datum::policy::Proposal proposal);
+
+// Prints what the cluster's wait for this revision has found. OK if the applications have accepted.
+absl::Status AwaitVerdict(const Command& command, int64_t revision);
 
 }  // namespace client

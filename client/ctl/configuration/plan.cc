@@ -119,8 +119,7 @@ void Plan::WarnOfRollouts(const Client& client) {
   std::ranges::sort(all);
   const auto stays = [&](const std::string& key) {
     return !lines_.contains(key) &&
-           (std::ranges::binary_search(all, key) ||
-            (request_.unchanged_since() != 0 && key.starts_with(prefix())));
+           (std::ranges::binary_search(all, key) || (owns_prefix() && key.starts_with(prefix())));
   };
   if (const auto found = FindRollout(client, prefix(), stays))
     Warn(absl::StrCat("a rollout will change ", GoQuoted(found->second),

@@ -34,6 +34,7 @@ class Plan {
   // Skipped keys are not among them.
   std::vector<std::string> Keys(Which which) const;
   const std::string& prefix() const { return request_.prefix(); }
+  bool owns_prefix() const { return request_.unchanged_since() != 0; }
   const KeysAtMoment& present() const { return present_; }
   // What Run has proposed. Otherwise its id is 0.
   const datum::policy::Proposal& proposal() const { return proposal_; }

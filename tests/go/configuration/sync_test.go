@@ -431,3 +431,29 @@ func watchFor(t *testing.T, path string, mask uint32) func() {
 		}
 	}
 }
+
+func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3"} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/shop/a", "1")
+			r.write("/p/edge/a", "1")
+			var followers []*program
+			for _, name := range []string{"shop", "edge"} {
+				followers = append(followers, start(t, r.command("sync", t.TempDir(), "--prefix=/p/"+name, "--name="+name)))
+			}
+			r.awaitTriers("/p/", 2)
+			words := strings.Fields(strings.Replace(line, "FOLDER", folder(t, files{"shop/a": "1"}), 1) + " --wait")
+			signalAll(followers[1:], syscall.SIGSTOP)
+			for range 2 {
+				r.has(r.says(1, append(words, "--wait-timeout=1s")...), "No answer from edge")
+			}
+			signalAll(followers[1:], syscall.SIGCONT)
+			r.has(r.says(1, words...), "Refused by edge")
+			r.compact()
+			r.has(r.says(1, "apply", folder(t, files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait"), "Refused by edge")
+		})
+	}
+}
