@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/utf8.h"
@@ -28,16 +29,23 @@ constexpr base::Duration kLongestRetry = std::chrono::minutes(5);
 constexpr size_t kCommandOutputBytes = 900;
 constexpr base::Duration kHealthPause = std::chrono::seconds(1);
 
+// A rollout tries each program, and tells the programs apart by their names.
+std::string DefaultName(const SyncArguments& wanted) {
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  if (wanted.health.empty()) return absl::StrCat("sync@", host.data());
+  const uint32_t commands =
+      base::Crc32c(absl::StrCat(wanted.check, "\n", wanted.reload, "\n", wanted.health));
+  return absl::StrCat("sync-", absl::Hex(commands), "@", host.data());
+}
+
 }  // namespace
 
 Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
                      const SyncedFolder* folder)
     : wanted_(wanted), prefix_(prefix), folder_(*folder) {
-  std::array<char, 256> host{};
-  gethostname(host.data(), host.size() - 1);
   report_.set_id(base::EntropySeed());
-  report_.set_name(
-      base::AsUtf8(wanted.name.empty() ? absl::StrCat("sync@", host.data()) : wanted.name));
+  report_.set_name(base::AsUtf8(wanted.name.empty() ? DefaultName(wanted) : wanted.name));
   report_.add_prefixes(prefix);
   report_.mutable_labels()->Assign(wanted.labels.begin(), wanted.labels.end());
 }
@@ -55,6 +63,7 @@ void Installer::Take(KeysAtMoment keys) {
   // Files that were refused must not come back with each new connection.
   const bool is_repeated = !refusal_.ok() && files == refused_files_;
   if (!is_repeated || WantsRetry()) {
+    if (!folder_.Has(files)) RepeatReload();
     refusal_ = Install(files, keys.revision);
     refused_files_ = refusal_.ok() ? Files() : std::move(files);
     retry_pause_ = is_repeated ? std::min(2 * retry_pause_, kLongestRetry) : kFirstRetry;
@@ -69,6 +78,8 @@ void Installer::Take(KeysAtMoment keys) {
   }
   // A check may refuse the stored keys, and the trial must end nevertheless.
   ReturnToGood();
+  if (!refusal_.ok() && !wanted_.reload.empty() && folder_.OwesReload())
+    retry_at_ = std::min(retry_at_, clock_.Now() + retry_pause_);
   report_.set_refused_revision(refusal_.ok() ? 0 : keys.revision);
   if (refusal_.ok()) report_.set_accepted_revision(keys.revision);
   // Without good files, a trial has no way back.
@@ -127,6 +138,7 @@ void Installer::FailTrial(const absl::Status& why) {
       base::AsUtf8(std::string(why.message()), ReportRequest::REFUSAL_BYTES_MAX));
   std::cerr << "Refused rollout " << report_.rollout() << ": "
             << base::Printable(report_.trial_failure()) << "\n";
+  retry_pause_ = kFirstRetry;
   ForgetTrial();
 }
 
@@ -139,7 +151,10 @@ void Installer::LeaveTrial() {
   ForgetTrial();
   if (stored_.has_value()) return Take(*std::move(stored_));
   ReturnToGood();
-  // After a failed reload, the program may still run with the trial.
+  RepeatReload();
+}
+
+void Installer::RepeatReload() {
   if (!WantsRetry() || !folder_.OwesReload()) return;
   Reload(folder_.Current()).IgnoreError();
   retry_at_ = clock_.Now() + retry_pause_;
@@ -191,9 +206,12 @@ absl::Status Installer::Install(const Files& files, int64_t revision) const {
   const auto check = [&](const auto& version) {
     return RunHook("--check", wanted_.check, version);
   };
-  if (!wanted_.check.empty()) RETURN_IF_ERROR(folder_.TryDeletes(files, revision, check));
+  // A reload may skip the revision that it has loaded, so a trial needs a number of its own.
+  const std::string number =
+      trial_ ? absl::StrCat(revision, ".", trial_->rollout()) : absl::StrCat(revision);
+  if (!wanted_.check.empty()) RETURN_IF_ERROR(folder_.TryDeletes(files, number, check));
   ASSIGN_OR_RETURN(const SyncedFolder::Path version,
-                   folder_.Prepare(files, revision, trial_.has_value()));
+                   folder_.Prepare(files, number, trial_.has_value()));
   if (absl::Status checked = check(version); !checked.ok()) {
     checked.Update(folder_.ResetSpares().status());
     return checked;

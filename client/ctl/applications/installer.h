@@ -54,6 +54,8 @@ class Installer {
   void FailTrial(const absl::Status& why);
   void ForgetTrial();
   void ReturnToGood() const;
+  // After a failed reload, the program may still run with a trial or with refused files.
+  void RepeatReload();
   Files FilesOf(KeysAtMoment* keys);
   // Errors: Aborted if the files are the cause for certain.
   absl::Status Install(const Files& files, int64_t revision) const;

@@ -157,7 +157,8 @@ void AddSync(CLI::App* parent, Arguments* arguments) {
                   "a shell command that runs each second during a rollout, and can fail it")
       ->check(CheckNotBlank);
   AddDuration(app, "--exec-timeout", &wanted->timeout, "the time limit of each of these commands");
-  app->add_option("--name", wanted->name, "the name in reports (default: sync@HOST)");
+  app->add_option("--name", wanted->name,
+                  "the name in reports (default: sync@HOST, or sync-HASH@HOST with --health)");
   const auto check_label = [](const std::string& text) {
     return text.find('=') == text.npos ? "a label is like zone=a" : "";
   };

@@ -279,7 +279,7 @@ absl::Status SyncedFolder::ReplaceIfDeleted() const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revision,
+absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, const std::string& revision,
                                                bool is_trial) const {
   RETURN_IF_ERROR(ReplaceIfDeleted());
   const std::string unique = UniqueName();
@@ -296,7 +296,7 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, int64_t revis
   return version;
 }
 
-absl::Status SyncedFolder::TryDeletes(const Files& files, int64_t revision,
+absl::Status SyncedFolder::TryDeletes(const Files& files, const std::string& revision,
                                       absl::FunctionRef<absl::Status(const Path&)> check) const {
   const Path current = Current();
   const auto stays = [&](const Path& path) {

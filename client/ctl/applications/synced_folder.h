@@ -48,10 +48,11 @@ class SyncedFolder {
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
   // old files has time until the next change.
-  absl::StatusOr<Path> Prepare(const Files& files, int64_t revision, bool is_trial) const;
+  absl::StatusOr<Path> Prepare(const Files& files, const std::string& revision,
+                               bool is_trial) const;
   // If `files` lack a current file, this runs the check in a folder that no program can watch.
   // Prepare would end the watchers of that file, also if the change is then refused.
-  absl::Status TryDeletes(const Files& files, int64_t revision,
+  absl::Status TryDeletes(const Files& files, const std::string& revision,
                           absl::FunctionRef<absl::Status(const Path& version)> check) const;
   // Gives the folders that are not in use the current files, and returns those folders. They then
   // have neither refused files nor deleted secrets.

@@ -333,3 +333,60 @@ func TestARolloutWaitsForAProgramWithoutACanary(t *testing.T) {
 	f.ctl("rollout", "promote", "2")
 	follower.ends(0, "written")
 }
+
+func TestSyncRepeatsTheReloadThatEndsATrial(t *testing.T) {
+	t.Parallel()
+	for name, line := range map[string]string{"good keys": "get /p/a", "refused keys": "put /p/a typo", "no keys": "del /p/a"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := &synced{rig: newRig(t, 1), homes: []string{t.TempDir()}}
+			f.write("/p/a", "old")
+			command := f.command("sync", "live", "--prefix=/p", "--check", `! grep typo "$DATUM_DIR/a"`,
+				"--reload", "! rm busy && echo $(cat live/a) >>loaded", "--health", "touch busy; false")
+			command.Dir = f.homes[0]
+			start(t, command)
+			f.awaitTriers("/p/", 1)
+			f.ctl(strings.Fields(line)...)
+			f.rollOut("sick", "1").ends(1, "--health has failed")
+			f.allHave("old")
+		})
+	}
+}
+
+func TestProgramsUnderSyncNeedNoNamesAndMaySkipAKnownRevision(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old", "/p/b", "old")
+	for _, name := range []string{"a", "a", "b", "b"} {
+		command := r.command("sync", "live", "--prefix=/p", "--health", "! grep sick loaded",
+			"--reload", `[ "$(cat revision)" = "$DATUM_REVISION" ] || cp live/`+name+` loaded; echo $DATUM_REVISION >revision`)
+		command.Dir = t.TempDir()
+		start(t, command)
+	}
+	r.awaitTriers("/p/", 4)
+	// With one canary, either the sick program has it, or the rollout must wait for that program.
+	for i, name := range []string{"a", "b"} {
+		id := fmt.Sprint(i + 1)
+		put := start(t, r.command("put", "/p/"+name, "sick", "--rollout=1", "--bake=1500ms"))
+		must.Happen(t, "the rollout fails or waits", func() bool {
+			if strings.Contains(put.output(), "Written") {
+				t.Fatal(put.output())
+			}
+			return strings.Contains(put.output(), "--health has failed") || strings.Contains(put.output(), "no instance of")
+		})
+		if !strings.Contains(put.output(), "--health has failed") {
+			r.ctl("rollout", "abort", id)
+		}
+	}
+}
+
+func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	start(t, f.command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep odd "$DATUM_DIR/a"`))
+	f.awaitTriers("/p/", 2)
+	f.rollOut("new", "zone=0", "--bake=1ms", "--wait").ends(0, "accepted by 2")
+	f.has(f.ctl("rollout", "show", "1", "--wait"), "accepted by 2")
+	f.rollOut("odd", "zone=0", "--bake=1ms", "--rollback-on-refusal").ends(1, "It was rolled back")
+	f.has(f.says(1, "rollout", "show", "2", "--wait"), "It was rolled back")
+}
