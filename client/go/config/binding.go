@@ -12,11 +12,13 @@ import (
 // A Binding has the last good value that was read from the views of a Config.
 type Binding[T any] struct {
 	value atomic.Pointer[T]
+	use   use
 }
 
 // Get returns the last good value, or the zero value if there was none yet. Do not change what it
 // points to.
 func (b *Binding[T]) Get() (value T) {
+	b.use.noteGet()
 	if good := b.value.Load(); good != nil {
 		value = *good
 	}
@@ -40,9 +42,15 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	}
 	// The last good value without a trial.
 	var good *T
+	var ownReads *reads
+	if onChange == nil {
+		ownReads = &binding.use.reads
+		c.reporter.reads.uses.Store(&binding.use, true)
+	}
+	var rollout int64
 	update := func(view *View) error {
 		bound := *view
-		bound.isBound = true
+		bound.isBound, bound.ownReads = true, ownReads
 		value, err := recovering(read, &bound)
 		if err == nil && view.rollout == 0 {
 			good = &value
@@ -54,6 +62,10 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 		} else if good != binding.value.Load() {
 			set(good)
 		}
+		if view.rollout != rollout && view.rollout != 0 && c.trial != nil {
+			binding.use.beginTrial(c.trial)
+		}
+		rollout = view.rollout
 		return err
 	}
 	c.mutex.Lock()

@@ -20,14 +20,46 @@ type reads struct {
 	// Above readKeysMax, all keys count as read.
 	count                       atomic.Int64
 	hasListed, hasListedLoosely atomic.Bool
+	// A loose read has found no room, so any key may have been read loosely.
+	hasLostLoose atomic.Bool
 	// The names of a trial that were read loosely, and only before it. True if a list shows the change.
 	untried sync.Map
+	// Has a *use for each binding without a callback.
+	uses sync.Map
+}
+
+// A use tells whether the application has got the value of a trial from a binding without a
+// callback. Such a value may be used only at the start too.
+type use struct {
+	reads   reads
+	wasGot  atomic.Bool
+	untried atomic.Pointer[string]
+}
+
+// noteGet seldom writes, because each request of an application may call it.
+func (u *use) noteGet() {
+	if !u.wasGot.Load() {
+		u.wasGot.Store(true)
+	}
+	if u.untried.Load() != nil {
+		u.untried.Store(nil)
+	}
+}
+
+func (u *use) beginTrial(t *trial) {
+	u.reads.beginTrial(t)
+	u.untried.Store(nil)
+	// The reader of a binding that nobody gets may use the values by itself.
+	if name := u.reads.anyUntried(); name != "" && u.wasGot.Load() {
+		u.untried.Store(&name)
+	}
 }
 
 func (r *reads) note(name string, view *View) {
 	if r == nil {
 		return
 	}
+	view.ownReads.note(name, &View{})
 	if view.rollout != 0 {
 		r.untried.Delete(name)
 	}
@@ -36,6 +68,8 @@ func (r *reads) note(name string, view *View) {
 		if wasLoose, isKnown = r.names.LoadOrStore(name, !view.isBound); !isKnown {
 			r.count.Add(1)
 		}
+	} else if !isKnown && !view.isBound && !r.hasLostLoose.Load() {
+		r.hasLostLoose.Store(true)
 	}
 	if wasLoose == false && !view.isBound {
 		r.names.Store(name, true)
@@ -46,6 +80,7 @@ func (r *reads) noteAll(view *View) {
 	if r == nil {
 		return
 	}
+	view.ownReads.noteAll(&View{})
 	r.hasListed.Store(true)
 	if view.isBound {
 		return
@@ -65,6 +100,8 @@ func (r *reads) beginTrial(t *trial) {
 			r.untried.Store(name, change.Deleted)
 		} else if change.ModRevision == 0 && r.hasListedLoosely.Load() {
 			r.untried.Store(name, true)
+		} else if r.hasLostLoose.Load() {
+			r.untried.Store(name, change.Deleted)
 		}
 	}
 }
@@ -72,6 +109,11 @@ func (r *reads) beginTrial(t *trial) {
 func (r *reads) anyUntried() string {
 	for name := range r.untried.Range {
 		return name.(string)
+	}
+	for one := range r.uses.Range {
+		if name := one.(*use).untried.Load(); name != nil {
+			return *name
+		}
 	}
 	return ""
 }

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"fmt"
 	"testing"
 
 	"datum.dev/client/go/applicationspb"
@@ -12,11 +13,20 @@ func TestWhatIsReadOnlyAtTheStartIsNoEvidence(t *testing.T) {
 	type change = applicationspb.Trial_Change
 	get, list, nothing := func(v *View) { v.Get("a") }, func(v *View) { v.Names() }, func(*View) {}
 	bound := func(read func(*View)) func(*View) { return func(v *View) { v.isBound = true; read(v) } }
+	many := func(v *View) {
+		for i := range 600 {
+			v.Get(fmt.Sprint(i))
+		}
+		get(v)
+	}
 	for name, c := range map[string]struct {
 		change         *change
 		before, during func(*View)
 		untried        string
 	}{
+		"one of too many":       {&change{ModRevision: 1}, many, nothing, "a"},
+		"one of many, again":    {&change{ModRevision: 1}, many, get, ""},
+		"one of many, bound":    {&change{ModRevision: 1}, bound(many), nothing, ""},
 		"read again":            {&change{ModRevision: 1}, get, bound(get), ""},
 		"only listed again":     {&change{ModRevision: 1}, get, list, "a"},
 		"new in an old list":    {&change{}, list, bound(list), "a"},
@@ -30,5 +40,38 @@ func TestWhatIsReadOnlyAtTheStartIsNoEvidence(t *testing.T) {
 		if got := noted.anyUntried(); got != c.untried {
 			t.Errorf("%s: %q", name, got)
 		}
+	}
+}
+
+func TestABindingThatIsGotOnlyAtTheStartIsNoEvidence(t *testing.T) {
+	for name, c := range map[string]struct {
+		key                         string
+		hasCallback, before, during bool
+		untried                     string
+	}{
+		"got once":        {"a", false, true, false, "a"},
+		"got again":       {"a", false, true, true, ""},
+		"never got":       {"a", false, false, false, ""},
+		"with a callback": {"a", true, true, false, ""},
+		"of another key":  {"b", false, true, false, ""},
+	} {
+		config := newConfig(Options{})
+		config.publish(&View{revision: 1, values: map[string]string{"a": "", "b": ""}, reads: &config.reporter.reads}, nil)
+		var callback func(string)
+		if c.hasCallback {
+			callback = func(string) {}
+		}
+		binding, _ := BindKey(config, c.key, callback)
+		if c.before {
+			binding.Get()
+		}
+		config.takeTrial(t.Context(), &applicationspb.Trial{Rollout: 1, Changes: []*applicationspb.Trial_Change{{Key: []byte("a"), ModRevision: 1}}})
+		if c.during {
+			binding.Get()
+		}
+		if got := config.reporter.reads.anyUntried(); got != c.untried {
+			t.Errorf("%s: %q", name, got)
+		}
+		config.dropTrial()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"datum.dev/client/go/applicationspb"
@@ -25,6 +26,12 @@ const bindingWait = 15 * time.Second
 
 // Reports that come at once would slow down the member while it sends the change to the others.
 const reportDelay = 100 * time.Millisecond
+
+// The ids of one process differ only in their last 16 bits, so a stage can take them together.
+var (
+	firstID   = rand.Uint64() << 16
+	reporters atomic.Uint64
+)
 
 // A reporter tells the member which revision the application has accepted or refused.
 type reporter struct {
@@ -52,7 +59,7 @@ func newReporter(options *Options) *reporter {
 	}
 	return &reporter{changed: make(chan struct{}, 1), acceptsFrom: time.Now().Add(bindingWait),
 		hasCallback: options.OnChange != nil || options.Health != nil, report: &applicationspb.ReportRequest{
-			Id: rand.Uint64(), Labels: labels, Prefixes: [][]byte{[]byte(options.Prefix)},
+			Id: firstID + reporters.Add(1), Labels: labels, Prefixes: [][]byte{[]byte(options.Prefix)},
 			Name: cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX)}}
 }
 

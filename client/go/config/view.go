@@ -23,6 +23,8 @@ type View struct {
 	reads    *reads
 	// A binding has got this view.
 	isBound bool
+	// Those of that binding, if it has no callback.
+	ownReads *reads
 }
 
 // Revision is a revision of the store at which the keys had these values, apart from a trial.

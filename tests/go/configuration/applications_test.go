@@ -32,6 +32,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"token file": made.runWithATokenFile, "beside": made.runBesideOtherLibraries, "callbacks": made.runCallbacksInJava,
 		"slow callback":      made.outlastATokenInJava,
 		"twenty":             made.rollOutToTwenty,
+		"trials in Java":     made.tryInJava,
 		"schemas":            made.compareSchemaWithBinder,
 		"effects":            made.compareEffectsWithRuns,
 		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },

@@ -105,7 +105,7 @@ func newGoProject(t testing.TB) string {
 
 func newJavaProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer("</dependencies>", jetcd, "datum-config", "datum-client"), "client/java/README.md")
-	build(t, project, "Probe.java", "App.java", "Beside.java", "Callbacks.java", "Mortal.java")
+	build(t, project, "Probe.java", "App.java", "Beside.java", "Callbacks.java", "Mortal.java", "Trying.java")
 	getsTheSameJars(t, project, "datum-client", "0.1.0")
 	getsTheSameJars(t, project, "datum-client", "0.3.0")
 	return project

@@ -151,3 +151,22 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 	f.uses(12, "welcome")
 	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "13"), ", stopped\n") == 5 })
 }
+
+func (p projects) tryInJava(t *testing.T) {
+	r := newRig(t, 1)
+	r.write("/t/plain/once", "old", "/t/plain/often", "old", "/t/binding/a", "old", "/t/listener/a", "old")
+	application := run(t, p.java, "java -cp 'lib/*:.' Trying "+r.Member(0).Endpoint(), nil)
+	r.awaitTriers("/t/", 4)
+	for i, key := range []string{"/t/many/k599", "/t/plain/once"} {
+		start(t, r.command("put", key, "new", "--rollout=1", "--bake=1ms")).await("needs a restart")
+		r.ctl("rollout", "abort", fmt.Sprint(i+1))
+	}
+	start(t, r.command("put", "/t/plain/often", "new", "--rollout=1", "--bake=1ms")).ends(0, "Written")
+
+	start(t, r.command("apply", folder(t, files{"binding/a": "sick", "listener/a": "sick"}), "--prefix=/t", "--rollout=1")).await("on 2 of 2")
+	application.await("binding uses sick")
+	application.await("listener uses sick")
+	r.ctl("rollout", "abort", "4")
+	application.await("binding uses old again")
+	application.await("listener uses old again")
+}

@@ -32,6 +32,10 @@ public final class Binding<T> implements Supplier<T> {
   private boolean hasChangeFailed;
   // The last good value without a trial.
   private T good;
+  // The application may have a value of a trial, also after that trial if onChange has failed.
+  private volatile boolean hasTrial;
+  // Is told whether the value is that of a trial.
+  private volatile Consumer<Boolean> onGet = isTrial -> {};
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
     this.reader = reader;
@@ -45,6 +49,7 @@ public final class Binding<T> implements Supplier<T> {
    */
   @Override
   public T get() {
+    onGet.accept(hasTrial);
     Throwable cause = error;
     T last = value;
     if (last == null) {
@@ -58,6 +63,14 @@ public final class Binding<T> implements Supplier<T> {
     return Optional.ofNullable(error);
   }
 
+  void tellGets(Consumer<Boolean> listener) {
+    onGet = listener;
+  }
+
+  boolean mustReturn() {
+    return hasTrial && good != null;
+  }
+
   /** Takes the value of an older view. The refusal of the newest one stays. */
   boolean beginWith(View saved) {
     return refusalOf(saved, reader) == null;
@@ -69,7 +82,9 @@ public final class Binding<T> implements Supplier<T> {
     // A change of another key must not report the same value again.
     boolean isNew = refusal != null && !refusal.toString().equals(String.valueOf(error));
     error = refusal;
-    if (refusal != null && view.rollout() == 0 && value != good) {
+    if (view.rollout() != 0) {
+      hasTrial = true;
+    } else if (refusal != null && (value != good || mustReturn())) {
       refusalOf(view, any -> good);
       value = good;
     }
@@ -99,7 +114,10 @@ public final class Binding<T> implements Supplier<T> {
         onChange.accept(next);
         hasChangeFailed = false;
       }
-      good = view.rollout() == 0 ? next : good;
+      if (view.rollout() == 0) {
+        good = next;
+        hasTrial = false;
+      }
       return null;
     } catch (Throwable refusal) {
       value = before;

@@ -38,6 +38,8 @@ public final class Config implements AutoCloseable {
   private final Trials trials;
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
+  // The names of a trial from which onChange has failed to return.
+  private List<String> unreturned = List.of();
   private boolean isFromServer;
   private volatile boolean closed;
 
@@ -104,7 +106,9 @@ public final class Config implements AutoCloseable {
 
   /** Binds one key, which {@link View#decode} reads. */
   public <T> Binding<T> bind(String name, Class<T> type) {
-    return bind(current -> current.decode(name, type), value -> {});
+    Binding<T> binding = bind(current -> current.decode(name, type), value -> {});
+    binding.tellGets(isTrial -> reporter.readKeys.noteGet(name, isTrial));
+    return binding;
   }
 
   /**
@@ -207,11 +211,12 @@ public final class Config implements AutoCloseable {
     final View before = view;
     View next = trials.over(stored);
     view = next;
-    List<String> names = written;
+    List<String> tried = unreturned;
     if (before != null && before.rollout() != next.rollout()) {
-      Stream<String> tried = next.changesSince(before).stream();
-      names = Stream.concat(tried, written.stream()).distinct().sorted().toList();
+      tried = union(tried, next.changesSince(before));
     }
+    List<String> names = tried.isEmpty() ? written : union(tried, written);
+    unreturned = List.of();
     bindings.forEach(binding -> binding.update(next, this::report));
     try {
       if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
@@ -219,14 +224,29 @@ public final class Config implements AutoCloseable {
       }
     } catch (Throwable failure) {
       report(failure);
+      unreturned = tried;
       if (next.rollout() != 0) {
         failTrial(Causes.messageOf(failure));
       }
     }
     judge();
+    if (view.rollout() == 0
+        && (!unreturned.isEmpty() || bindings.stream().anyMatch(Binding::mustReturn))) {
+      trials.returnLater(this::repeatReturn);
+    }
     // A callback may have set the flag. It would end the session, and so the report.
     if (!closed) {
       Thread.interrupted();
+    }
+  }
+
+  private static List<String> union(Collection<String> some, Collection<String> others) {
+    return Stream.concat(some.stream(), others.stream()).distinct().sorted().toList();
+  }
+
+  private void repeatReturn() {
+    if (!closed && view.rollout() == 0) {
+      show(List.of());
     }
   }
 

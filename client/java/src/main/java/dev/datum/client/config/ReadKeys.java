@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /** What the application has looked for. A rollout of other keys would learn nothing from it. */
@@ -21,6 +22,9 @@ final class ReadKeys {
   private final Set<String> loose = ConcurrentHashMap.newKeySet();
   // Those of a trial that were read only before it. True if a list shows the change.
   private final Map<String, Boolean> untried = new ConcurrentHashMap<>();
+  // Those whose binding has no callback, and was asked for its value. That too may happen only once.
+  private final Set<String> got = ConcurrentHashMap.newKeySet();
+  private final Set<String> gotOnlyBefore = ConcurrentHashMap.newKeySet();
   private volatile boolean hasAll;
   private volatile boolean hasListedLoosely;
   private volatile Thread binder;
@@ -49,6 +53,15 @@ final class ReadKeys {
     }
   }
 
+  void noteGet(String name, boolean isTrial) {
+    if (!got.contains(name)) {
+      got.add(name);
+    }
+    if (isTrial) {
+      gotOnlyBefore.remove(name);
+    }
+  }
+
   void noteAll(boolean isTrial) {
     hasAll = true;
     if (binder != Thread.currentThread()) {
@@ -59,18 +72,25 @@ final class ReadKeys {
 
   void beginTrial(Map<ByteString, Trial.Change> changes) {
     untried.clear();
+    gotOnlyBefore.clear();
     changes.forEach(
         (name, change) -> {
+          if (got.contains(name.toStringUtf8())) {
+            gotOnlyBefore.add(name.toStringUtf8());
+          }
           if (loose.contains(name.toStringUtf8())) {
             untried.put(name.toStringUtf8(), change.getDeleted());
           } else if (change.getModRevision() == 0 && hasListedLoosely) {
             untried.put(name.toStringUtf8(), true);
+          } else if (loose.size() >= KEYS_MAX) {
+            // The name may have found no room.
+            untried.put(name.toStringUtf8(), change.getDeleted());
           }
         });
   }
 
   String anyUntried() {
-    return untried.keySet().stream().findAny().orElse("");
+    return Stream.concat(untried.keySet().stream(), gotOnlyBefore.stream()).findAny().orElse("");
   }
 
   List<Integer> checksums(String prefix) {

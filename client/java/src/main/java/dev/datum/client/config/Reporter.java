@@ -16,11 +16,15 @@ import java.net.InetAddress;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Tells the member which revision the application has accepted or refused. */
 final class Reporter {
   // A binding may still come and refuse the view. An application without one just reads the views.
   private static final long BINDING_WAIT_NANOS = TimeUnit.SECONDS.toNanos(15);
+  // The ids of one process differ only in their last 16 bits, so a stage can take them together.
+  private static final AtomicLong LAST_ID =
+      new AtomicLong(UUID.randomUUID().getLeastSignificantBits() << 16);
 
   final ReadKeys readKeys = new ReadKeys();
   private final Options options;
@@ -33,7 +37,7 @@ final class Reporter {
 
   Reporter(Options options) {
     this.options = options;
-    report.setId(UUID.randomUUID().getLeastSignificantBits());
+    report.setId(LAST_ID.incrementAndGet());
     options.followed.forEach(prefix -> report.addPrefixes(ByteString.copyFromUtf8(prefix)));
     options.labels.forEach((name, value) -> report.addLabels(name + "=" + value));
     // An application without any callback may have read its settings only at its start.

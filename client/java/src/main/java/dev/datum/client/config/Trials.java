@@ -16,6 +16,8 @@ import java.util.function.Consumer;
  */
 final class Trials {
   private static final long HEALTH_PAUSE_MS = 1_000;
+  private static final long FIRST_RETURN_PAUSE_MS = 1_000;
+  private static final long LONGEST_RETURN_PAUSE_MS = 300_000;
 
   private final Options options;
   private final Reporter reporter;
@@ -27,6 +29,9 @@ final class Trials {
   private Trial trial;
   // Null until the application has accepted the trial.
   private volatile Thread checker;
+  // Null unless a return to the stored keys will be repeated.
+  private Thread returner;
+  private long returnPauseMs = FIRST_RETURN_PAUSE_MS;
 
   Trials(Options options, Reporter reporter, Object lock, Consumer<Throwable> onUnhealthy) {
     this.options = options;
@@ -51,6 +56,8 @@ final class Trials {
       return hadOne;
     }
     trial = sent;
+    returner = null;
+    returnPauseMs = FIRST_RETURN_PAUSE_MS;
     int prefix = ByteString.copyFromUtf8(options.prefix).size();
     sent.getChangesList().forEach(one -> changes.put(one.getKey().substring(prefix), one));
     reporter.readKeys.beginTrial(changes);
@@ -95,6 +102,32 @@ final class Trials {
       checker = new Thread(this::keepChecking, "datum-config-health");
       checker.setDaemon(true);
       checker.start();
+    }
+  }
+
+  /** A callback that has failed at the end of a trial may have left its values in use. */
+  void returnLater(Runnable repeat) {
+    if (returner != null) {
+      return;
+    }
+    long pauseMs = returnPauseMs;
+    returnPauseMs = Math.min(2 * pauseMs, LONGEST_RETURN_PAUSE_MS);
+    returner = new Thread(() -> returnAfter(pauseMs, repeat), "datum-config-return");
+    returner.setDaemon(true);
+    returner.start();
+  }
+
+  private void returnAfter(long pauseMs, Runnable repeat) {
+    try {
+      Thread.sleep(pauseMs);
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+    }
+    synchronized (lock) {
+      if (returner == Thread.currentThread()) {
+        returner = null;
+        repeat.run();
+      }
     }
   }
 
