@@ -6,6 +6,7 @@
 #include <map>
 #include <tuple>
 
+#include "absl/strings/str_join.h"
 #include "base/crc32c.h"
 #include "store/format/errors.h"
 
@@ -13,6 +14,8 @@ namespace server {
 namespace {
 
 constexpr int kUntriedProgramsMax = 256;
+
+uint64_t ProcessOf(const Audience::Report& report) { return report.id() >> 16; }
 
 std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
   std::map<std::string_view, int> counts;
@@ -112,6 +115,32 @@ Audience::Reports Audience::Order(Reports others, const Reports& canaries) const
     ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), chosen[ProgramOf(one->name())]++};
   std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
   return others;
+}
+
+const Audience::Report* FindStarting(const Audience::Reports& all,
+                                     const Audience::Reports& canaries) {
+  const auto tried = TriersByProgram(canaries);
+  const auto found = std::ranges::find_if(all, [&](const Audience::Report* one) {
+    return !one->tries() && one->accepted_revision() == 0 && one->refused_revision() == 0 &&
+           !tried.contains(ProgramOf(one->name()));
+  });
+  return found == all.end() ? nullptr : *found;
+}
+
+Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
+                                          const Audience::Reports& canaries) {
+  std::map<uint64_t, std::set<std::string>> prefixes_by_process;
+  const auto add = [&](const Audience::Report* one) {
+    return prefixes_by_process[ProcessOf(*one)].insert(absl::StrJoin(one->prefixes(), "\n")).second;
+  };
+  std::ranges::for_each(canaries, add);
+  Audience::Reports chosen;
+  for (const Audience::Report* one : ordered) {
+    const bool is_first = chosen.size() < count;
+    if (!is_first && !prefixes_by_process.contains(ProcessOf(*one))) continue;
+    if (add(one) || is_first) chosen.push_back(one);
+  }
+  return chosen;
 }
 
 }  // namespace server

@@ -53,4 +53,13 @@ class Audience {
   std::vector<std::pair<uint32_t, uint32_t>> by_checksum_;
 };
 
+// One that has not judged its keys yet, of a program without a canary. Null if there is none.
+const Audience::Report* FindStarting(const Audience::Reports& all,
+                                     const Audience::Reports& canaries);
+
+// The first `count`, and for each process among them or the canaries, the applications with other
+// prefixes. A process must try its whole part of a change.
+Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
+                                          const Audience::Reports& canaries);
+
 }  // namespace server

@@ -183,8 +183,8 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
   const int64_t size = is_label                             ? all
                        : stage.kind == store::Stage::kCount ? stage.number
                                                             : (all * stage.number + 99) / 100;
-  others = audience_.Order(std::move(others), scene.living);
-  others.resize(std::clamp<int64_t>(size - own, 0, all - own));
+  others = FirstWithTheirProcesses(audience_.Order(std::move(others), scene.living),
+                                   std::max<int64_t>(size - own, 0), scene.living);
   if (taken.size() + others.size() > store::kCanariesMax)
     return absl::StrCat("all rollouts together can have ", store::kCanariesMax, " canaries");
   Step::Canaries& chosen = *step->mutable_choose();
@@ -241,6 +241,9 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
   if (scene.rollout().stage() + 1 == strategy.stages_size()) {
     lack = audience_.LackOf(untried);
     if (!lack.empty()) return lack + ". Promote the rollout, or abort it and use larger stages";
+    // Only then is it known whether that program can try the change.
+    if (const Audience::Report* const young = FindStarting(scene.audience, scene.living))
+      return young->name() + " is still starting";
     // An application notices a member that hangs only by its timeouts.
     if (now_ < fault_at_ + (scene.lacks_member ? kTimeToReturn : Verdicts::kTimeToMove))
       return kMayMove;

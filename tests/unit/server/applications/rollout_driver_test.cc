@@ -253,5 +253,30 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   EXPECT_EQ(lack({}, {all[2]}), R"(no instance of "web" has tried it)");
 }
 
+TEST(AudienceTest, AProgramIsStartingUntilItJudgesItsKeys) {
+  ReportRequest canary;
+  canary.set_name("web@1");
+  ReportRequest young;
+  young.set_name("web@2");
+  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), nullptr);
+  young.set_name("mail@2");
+  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), &young);
+  young.set_accepted_revision(2);
+  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), nullptr);
+}
+
+TEST(AudienceTest, AProcessTriesAllItsPrefixesTogether) {
+  std::vector<ReportRequest> fleet(6);
+  Audience::Reports all;
+  for (size_t i = 0; i < fleet.size(); ++i) {
+    fleet[i].set_id((i % 2 << 16) + i);
+    fleet[i].add_prefixes(i < 4 ? "/db/" : "/shop/");
+    all.push_back(&fleet[i]);
+  }
+  EXPECT_EQ(FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
+  EXPECT_EQ(FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
+            Audience::Reports{all[5]});
+}
+
 }  // namespace
 }  // namespace server
