@@ -61,6 +61,28 @@ absl::StatusOr<std::string> Undo(const Review::Parts& parts, const LeaseTable& l
   return "";
 }
 
+// Empty if the applications have accepted the change.
+std::string FlawOf(const datum::policy::Outcome& outcome) {
+  const datum::policy::Verdict& verdict = outcome.verdict();
+  if (outcome.undone_as() != 0)
+    return "it was refused, and rolled back as revision " + std::to_string(outcome.undone_as());
+  if (verdict.refused().count() > 0 || verdict.gone().count() > 0 || verdict.is_late())
+    return "not all applications have accepted it";
+  return outcome.is_replaced() ? "one of its keys has changed again before the verdict" : "";
+}
+
+// The record of a rollout outlasts that of its wait.
+absl::Status NoteInRollout(const datum::policy::Outcome& outcome, PolicyTable* table) {
+  for (const auto& [id, found] : table->state()->proposals) {
+    if (!found->proposal().has_rollout() || found->proposal().revision() != outcome.revision())
+      continue;
+    ProposalRecord record = *found;
+    record.mutable_proposal()->set_reason(FlawOf(outcome));
+    return table->UpdateProposal(std::move(record));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status BeginWait(const Review::Parts& parts, const etcdserverpb::TxnRequest& plan,
@@ -128,6 +150,7 @@ absl::StatusOr<datum::policy::Outcome> JudgeWait(const Review::Parts& parts,
       ASSIGN_OR_RETURN(*outcome.mutable_undo_failure(),
                        Undo(parts, leases, std::move(undo), write, &record));
     }
+    RETURN_IF_ERROR(NoteInRollout(outcome, parts.table));
   }
   outcome.set_is_over(outcome.undone_as() == 0 || outcome.has_undo_verdict());
   record.set_ended_at_ms(parts.time_ms);

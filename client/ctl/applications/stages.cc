@@ -67,7 +67,9 @@ std::string EndOfRollout(const ProgressResponse& shown) {
   const Proposal& proposal = shown.proposal();
   std::string text =
       (proposal.state() == Proposal::FAILED ? "has " : "is ") + StateOfRollout(proposal);
-  if (proposal.revision() != 0) return absl::StrCat(text, " as revision ", proposal.revision());
+  if (proposal.revision() != 0)
+    return absl::StrCat(text, " as revision ", proposal.revision(),
+                        proposal.reason().empty() ? "" : ", but ", proposal.reason());
   if (!proposal.closed_by().empty()) text += " by " + proposal.closed_by();
   if (proposal.rollout().has_begun()) text += ", " + PlaceOf(proposal.rollout());
   text = base::Printable(proposal.reason().empty() ? text : text + ": " + proposal.reason());
@@ -165,6 +167,8 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
   command->arguments.keys.wait_timeout =
       absl::Milliseconds(store::OrOneMinute(shown.proposal().wait().timeout_ms()));
   const absl::Status judged = AwaitVerdict(*command, shown.proposal().revision());
+  // The cluster has dropped the details.
+  if (absl::IsNotFound(judged)) return shown.proposal().reason().empty() ? kDone : kFailed;
   return judged.ok() ? kDone : Fail(judged, kFailed);
 }
 

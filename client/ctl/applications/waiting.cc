@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -135,21 +136,21 @@ auto AfterPolls(Call call) {
   }
 }
 
-// The parts of `outer` that the applications follow.
-std::set<std::string> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
-  std::set<std::string> all;
+// The parts of `outer` that the applications follow. True if one of them has ever accepted keys.
+std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
+  std::map<std::string, bool> all;
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.applications()) {
       for (const std::string& prefix : application.report().prefixes()) {
         if (prefix.starts_with(outer) || outer.starts_with(prefix))
-          all.insert(std::max(prefix, outer));
+          all[std::max(prefix, outer)] |= application.report().accepted_revision() > 0;
       }
     }
   }
   return all;
 }
 
-// 0 if no key has ever had the prefix. 1 if a compaction may have dropped the change.
+// 0 if the history has none.
 absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
   datum::config::HistoryRequest request;
   request.set_key(PrefixOf(prefix).key());
@@ -159,7 +160,7 @@ absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& pr
   while (true) {
     ASSIGN_OR_RETURN(const auto page, AfterPolls([&] { return client.History(request); }));
     if (!page.changes().empty()) return page.changes(0).mod_revision();
-    if (page.next().empty()) return page.compact_revision() > 0 ? 1 : 0;
+    if (page.next().empty()) return 0;
     request.set_page(page.next());
   }
 }
@@ -221,10 +222,11 @@ class Waiter {
     }
     if (!deletes) return absl::OkStatus();
     // No key is left of a delete, so the applications must have the last change of their prefixes.
-    for (const std::string& prefix : PrefixesWithin(plan_.prefix(), listing_)) {
+    for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing_)) {
       ASSIGN_OR_RETURN(const int64_t revision,
                        LastChangeOf(*command_.client, prefix, plan_.present().revision));
-      earlier_.emplace_back(prefix, revision);
+      // After a compaction, only a refusal tells of the delete.
+      earlier_.emplace_back(prefix, std::max<int64_t>(revision, had_keys ? 1 : 0));
     }
     return absl::OkStatus();
   }

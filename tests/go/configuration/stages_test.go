@@ -389,4 +389,10 @@ func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	f.has(f.ctl("rollout", "show", "1", "--wait"), "accepted by 2")
 	f.rollOut("odd", "zone=0", "--bake=1ms", "--rollback-on-refusal").ends(1, "It was rolled back")
 	f.has(f.says(1, "rollout", "show", "2", "--wait"), "It was rolled back")
+	// Later waits push those two out.
+	for i := range 130 {
+		f.ctl("apply", folder(t, files{"a": fmt.Sprint(i)}), "--prefix=/other", "--wait")
+	}
+	f.ctl("rollout", "show", "1", "--wait")
+	f.has(f.says(1, "rollout", "show", "2", "--wait"), "as revision 4, but it was refused, and rolled back as revision 5")
 }

@@ -432,6 +432,16 @@ func watchFor(t *testing.T, path string, mask uint32) func() {
 	}
 }
 
+func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/shop/a", "1")
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/new")).await("no key has the prefix")
+	r.awaitApplications("/p/", 1)
+	r.compact()
+	r.ctl("apply", folder(t, files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait")
+}
+
 func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3"} {
