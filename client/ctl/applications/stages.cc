@@ -137,6 +137,20 @@ auto Insist(const auto& call) {
   return response;
 }
 
+absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
+  command->arguments.keys.wait_timeout =
+      absl::Milliseconds(store::OrOneMinute(written.wait().timeout_ms()));
+  absl::Status judged = AwaitVerdict(*command, written.revision());
+  if (!absl::IsNotFound(judged)) return judged;
+  // If the cluster has only dropped the wait, the rollout has its result.
+  ASSIGN_OR_RETURN(const ProgressResponse shown,
+                   Insist([&] { return ReadProgress(*command->client, written.id()); }));
+  const Proposal& now = shown.proposal();
+  if (now.digest() != written.digest() || now.revision() != written.revision())
+    return absl::AbortedError("the cluster was restored, and no longer has this revision");
+  return now.reason().empty() ? absl::OkStatus() : absl::AbortedError(now.reason());
+}
+
 // Without an action, it only shows the rollout.
 Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::Action action) {
   const Client& client = *command->client;
@@ -164,11 +178,7 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
   PrintRollout(*command, shown);
   if (!wanted.follows || !shown.proposal().has_wait()) return kDone;
   std::cout.flush();
-  command->arguments.keys.wait_timeout =
-      absl::Milliseconds(store::OrOneMinute(shown.proposal().wait().timeout_ms()));
-  const absl::Status judged = AwaitVerdict(*command, shown.proposal().revision());
-  // The cluster has dropped the details.
-  if (absl::IsNotFound(judged)) return shown.proposal().reason().empty() ? kDone : kFailed;
+  const absl::Status judged = AwaitWrittenRollout(command, shown.proposal());
   return judged.ok() ? kDone : Fail(judged, kFailed);
 }
 

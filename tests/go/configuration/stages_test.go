@@ -380,6 +380,25 @@ func TestProgramsUnderSyncNeedNoNamesAndMaySkipAKnownRevision(t *testing.T) {
 	}
 }
 
+func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	for _, line := range []string{"user add root:root", "user grant-role root root", "user add ann:ann", "role add ann", "user grant-role ann ann",
+		"role grant-permission ann read /p/ --prefix", "auth enable"} {
+		r.ctl(strings.Fields(line)...)
+	}
+	ann := *r
+	r.flags, ann.flags = []string{"--user=root:root"}, []string{"--user=ann:ann"}
+	f := newSynced(r, 1)
+	start(t, f.command("sync", t.TempDir(), "--prefix=/p", "--check", `while grep new "$DATUM_DIR/a"; do sleep 1; done`, "--exec-timeout=2m"))
+	f.awaitTriers("/p/", 2)
+	f.rollOut("new", "zone=0", "--bake=1ms", "--wait").await("Written")
+	follower := start(t, ann.command("rollout", "show", "1", "--wait"))
+	follower.await("as revision 3")
+	r.ctl("user", "revoke-role", "ann", "ann")
+	follower.ends(1, "")
+}
+
 func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	t.Parallel()
 	f := newSynced(newRig(t, 1), 1)
