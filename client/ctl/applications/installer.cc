@@ -144,6 +144,8 @@ void Installer::FailTrial(const absl::Status& why) {
 
 void Installer::ForgetTrial() {
   trial_.reset();
+  // The keys were accepted only together with the trial.
+  if (report_.tried_ms() > 0) report_.clear_accepted_revision();
   report_.clear_tried_ms();
 }
 

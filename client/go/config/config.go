@@ -239,10 +239,10 @@ func (c *Config) show(names []string) {
 		c.failTrial(c.refusal)
 		return
 	}
-	c.reporter.judge(view, c.refusal)
 	if view.rollout != 0 {
 		c.beginChecks(c.trial)
 	}
+	c.reporter.judge(view, c.refusal)
 }
 
 // keepSaving pauses first, so that the application's bindings can refuse the first view.

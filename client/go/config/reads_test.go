@@ -75,3 +75,19 @@ func TestABindingThatIsGotOnlyAtTheStartIsNoEvidence(t *testing.T) {
 		config.dropTrial()
 	}
 }
+
+func TestTheEndOfATrialTakesItsAcceptanceBack(t *testing.T) {
+	c := newConfig(Options{})
+	c.publish(&View{revision: 1, values: map[string]string{}}, nil)
+	var acceptedMeanwhile int64
+	_, _ = Bind(c, func(*View) (int, error) {
+		acceptedMeanwhile = c.reporter.report.AcceptedRevision
+		return 0, nil
+	}, nil)
+	c.takeTrial(t.Context(), &applicationspb.Trial{Rollout: 1})
+	c.publish(&View{revision: 2, values: map[string]string{}}, nil)
+	c.takeTrial(t.Context(), &applicationspb.Trial{})
+	if acceptedMeanwhile != 0 || c.reporter.report.AcceptedRevision != 2 {
+		t.Fatal(acceptedMeanwhile, c.reporter.report)
+	}
+}

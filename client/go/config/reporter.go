@@ -116,7 +116,8 @@ func (r *reporter) noteRollout(id int64) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if r.report.Rollout != id {
-		r.report.Rollout, r.report.TriedMs, r.report.TrialFailure = id, 0, ""
+		r.report.Rollout, r.report.TrialFailure = id, ""
+		r.setTried(0)
 		r.wake()
 	}
 	return r.report.TrialFailure != ""
@@ -125,11 +126,20 @@ func (r *reporter) noteRollout(id int64) bool {
 func (r *reporter) noteTrial(tried time.Duration, failure error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.report.TriedMs = tried.Milliseconds()
+	r.setTried(tried)
 	if failure != nil {
 		r.report.TrialFailure = cut(cmp.Or(failure.Error(), "refused"), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
 	}
 	r.wake()
+}
+
+// setTried needs the mutex.
+func (r *reporter) setTried(tried time.Duration) {
+	// The keys were accepted only together with the trial.
+	if tried == 0 && r.report.TriedMs > 0 {
+		r.report.AcceptedRevision = 0
+	}
+	r.report.TriedMs = tried.Milliseconds()
 }
 
 // sayStop waits a moment until the member has the last report.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -140,6 +141,8 @@ type Live struct {
 	telling  sync.Mutex
 	// The first good view counts as a change.
 	changes, changesRead atomic.Int64
+	// Its Get tells a rollout that the application has loaded the keys.
+	loads *config.Binding[bool]
 }
 
 // Follow is like Of, for each view of the Config. The error is that of config.Bind. It cannot check
@@ -176,8 +179,16 @@ func FollowParsed(c *config.Config, name string, parser Parser) (*Live, error) {
 
 func follow(c *config.Config, names []string, read func(Keys) (any, error)) (*Live, error) {
 	live := &Live{}
+	// This reader refuses nothing.
+	live.loads, _ = config.Bind(c, func(view *config.View) (bool, error) {
+		for _, name := range names {
+			view.Get(name)
+		}
+		return true, nil
+	}, nil)
 	// The last good keys without a trial.
 	var stored *Keys
+	var last any
 	_, err := config.Bind(c, func(view *config.View) (any, error) {
 		keys := Of(view, names...)
 		values, err := read(keys)
@@ -189,8 +200,13 @@ func follow(c *config.Config, names []string, read func(Keys) (any, error)) (*Li
 		} else {
 			live.good.Store(stored)
 		}
+		// Without a change, nobody is asked to load.
+		if err == nil && reflect.DeepEqual(values, last) {
+			live.loads.Get()
+		}
 		return values, err
-	}, func(any) {
+	}, func(values any) {
+		last = values
 		live.changes.Add(1)
 		live.tell()
 	})
@@ -206,6 +222,7 @@ func (l *Live) tell() {
 }
 
 func (l *Live) keys() *Keys {
+	l.loads.Get()
 	l.changesRead.Store(l.changes.Load())
 	return l.good.Load()
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"datum.dev/client/go/config"
 )
 
 func TestMapsWithNumbersAsKeysAreMerged(t *testing.T) {
@@ -32,7 +34,7 @@ func TestBrokenYAMLIsNotTakenForAnotherFormat(t *testing.T) {
 }
 
 func TestWatchTellsOfAChangeSinceTheLastRead(t *testing.T) {
-	live, told := &Live{}, make(chan bool)
+	live, told := &Live{loads: &config.Binding[bool]{}}, make(chan bool)
 	live.changes.Add(1)
 	live.keys()
 	live.changes.Add(1)

@@ -33,6 +33,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"slow callback":      made.outlastATokenInJava,
 		"twenty":             made.rollOutToTwenty,
 		"trials in Java":     made.tryInJava,
+		"trials with koanf":  made.tryWithKoanf,
 		"schemas":            made.compareSchemaWithBinder,
 		"effects":            made.compareEffectsWithRuns,
 		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },

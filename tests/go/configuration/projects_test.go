@@ -99,7 +99,7 @@ func build(t testing.TB, project string, names ...string) {
 // The two probes were written for the libraries of release 0.2. They must work without a change.
 func newGoProject(t testing.TB) string {
 	project := followPages(t, strings.NewReplacer(), "client/go/README.md", "client/go/koanfprovider/README.md")
-	build(t, project, "probe.go", "app.go", "mortal.go")
+	build(t, project, "probe.go", "app.go", "mortal.go", "loader.go")
 	return project
 }
 

@@ -130,11 +130,15 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 	f.awaitTriers("/shop/", 20)
 	f.rollOut(shopWith("lazy")+"feature.url: a", "id=1", "1m").ends(1, "a listener has thrown")
 	f.uses(1, "welcome")
+	f.rollOut(shopWith("lazy and well")+"feature.url: a", "id=0", "1h")
+	f.uses(0, "lazy and well")
+	f.write("/shop/application.yml", shopWith("direct"))
+	f.uses(0, "direct")
 
 	// Java and Go read this key only at their start.
 	for n, i := range []int{2, 4} {
 		start(t, f.command("put", "/shop/port", "1", fmt.Sprint("--rollout=id=", i), "--bake=1ms")).await("needs a restart")
-		f.ctl("rollout", "abort", fmt.Sprint(11+n))
+		f.ctl("rollout", "abort", fmt.Sprint(12+n))
 	}
 
 	// An orderly stop saves the cache file, and is no failure.
@@ -148,15 +152,15 @@ func (p projects) rollOutToTwenty(t *testing.T) {
 			t.Errorf("%d has saved the trial", i)
 		}
 	}
-	f.uses(12, "welcome")
-	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "13"), ", stopped\n") == 5 })
+	f.uses(12, "direct")
+	must.Happen(t, "five have stopped", func() bool { return strings.Count(f.ctl("rollout", "show", "14"), ", stopped\n") == 5 })
 }
 
 func (p projects) tryInJava(t *testing.T) {
 	r := newRig(t, 1)
 	r.write("/t/plain/once", "old", "/t/plain/often", "old", "/t/binding/a", "old", "/t/listener/a", "old")
 	application := run(t, p.java, "java -cp 'lib/*:.' Trying "+r.Member(0).Endpoint(), nil)
-	r.awaitTriers("/t/", 4)
+	r.awaitTriers("/t/", 5)
 	for i, key := range []string{"/t/many/k599", "/t/plain/once"} {
 		start(t, r.command("put", key, "new", "--rollout=1", "--bake=1ms")).await("needs a restart")
 		r.ctl("rollout", "abort", fmt.Sprint(i+1))
@@ -164,9 +168,26 @@ func (p projects) tryInJava(t *testing.T) {
 	start(t, r.command("put", "/t/plain/often", "new", "--rollout=1", "--bake=1ms")).ends(0, "Written")
 
 	start(t, r.command("apply", folder(t, files{"binding/a": "sick", "listener/a": "sick"}), "--prefix=/t", "--rollout=1")).await("on 2 of 2")
-	application.await("binding uses sick")
-	application.await("listener uses sick")
+	bothUse := func(value string) {
+		must.Happen(t, "both use "+value, func() bool { return strings.Count(application.output(), " uses "+value) == 2 })
+	}
+	bothUse("sick")
 	r.ctl("rollout", "abort", "4")
-	application.await("binding uses old again")
-	application.await("listener uses old again")
+	bothUse("old again")
+
+	start(t, r.command("put", "/t/pair/b", "tried", "--rollout=1", "--bake=1h")).await("on 1 of 1")
+	apply := start(t, r.command("apply", folder(t, files{"a": "needs b"}), "--prefix=/t/pair", "--wait"))
+	application.await("pair has a and b")
+	r.ctl("rollout", "abort", "5")
+	apply.ends(1, "a needs b")
+}
+
+func (p projects) tryWithKoanf(t *testing.T) {
+	r := newRig(t, 1)
+	r.write("/t/once.yml", "a: 1", "/t/watched.yml", "a: 1")
+	run(t, p.golang, "./loader "+r.Member(0).Endpoint(), nil).await("loaded")
+	for _, value := range []string{"a: 2", "a: 2 # only a comment is new"} {
+		start(t, r.command("put", "/t/watched.yml", value, "--rollout=1", "--bake=1ms")).ends(0, "Written")
+	}
+	start(t, r.command("put", "/t/once.yml", "a: 2", "--rollout=1", "--bake=1ms")).await("needs a restart")
 }

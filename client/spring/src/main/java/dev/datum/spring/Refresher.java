@@ -303,10 +303,18 @@ final class Refresher
   private void install(Snapshot next) {
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
+      boolean returns = next.changesSince(good).isEmpty();
+      boolean endsTrial =
+          reads.live().isTrial() && !next.isTrial() && !good.changesSince(reads.live()).isEmpty();
       try {
-        boolean returns = next.changesSince(good).isEmpty();
         changer.change(settings, next, returns, shown -> settings = shown);
       } catch (Refusal refusal) {
+        // A bean of the trial may refuse only the return, and not what was written meanwhile.
+        if (endsTrial && !returns) {
+          install(good);
+          install(next);
+          return;
+        }
         imports.choice().noteVerdict(next, true);
         throw new IllegalArgumentException(changer.reasonOf(refusal, next));
       }

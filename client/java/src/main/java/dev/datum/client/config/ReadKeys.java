@@ -22,7 +22,7 @@ final class ReadKeys {
   private final Set<String> loose = ConcurrentHashMap.newKeySet();
   // Those of a trial that were read only before it. True if a list shows the change.
   private final Map<String, Boolean> untried = new ConcurrentHashMap<>();
-  // Those whose binding has no callback, and was asked for its value. That too may happen only once.
+  // Those that were got from a binding without a callback, and so perhaps only at the start too.
   private final Set<String> got = ConcurrentHashMap.newKeySet();
   private final Set<String> gotOnlyBefore = ConcurrentHashMap.newKeySet();
   private volatile boolean hasAll;

@@ -53,8 +53,8 @@ final class Reporter {
   /** Returns true if the application has failed its trial already. */
   synchronized boolean noteRollout(long id) {
     if (report.getRollout() != id) {
-      report.setRollout(id).clearTriedMs().clearTrialFailure();
-      notifyAll();
+      report.setRollout(id).clearTrialFailure();
+      noteTried(0);
     }
     return !report.getTrialFailure().isEmpty();
   }
@@ -65,7 +65,12 @@ final class Reporter {
   }
 
   synchronized void noteTried(long milliseconds) {
-    report.setTriedMs(shutsDown ? 0 : milliseconds);
+    long tried = shutsDown ? 0 : milliseconds;
+    // The keys were accepted only together with the trial.
+    if (tried == 0 && report.getTriedMs() > 0) {
+      report.clearAcceptedRevision();
+    }
+    report.setTriedMs(tried);
     notifyAll();
   }
 
