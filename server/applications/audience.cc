@@ -6,16 +6,14 @@
 #include <map>
 #include <tuple>
 
-#include "absl/strings/str_join.h"
 #include "base/crc32c.h"
 #include "store/format/errors.h"
+#include "store/policy/rollout_moves.h"
 
 namespace server {
 namespace {
 
 constexpr int kUntriedProgramsMax = 256;
-
-uint64_t ProcessOf(const Audience::Report& report) { return report.id() >> 16; }
 
 std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
   std::map<std::string_view, int> counts;
@@ -127,17 +125,19 @@ const Audience::Report* FindStarting(const Audience::Reports& all,
   return found == all.end() ? nullptr : *found;
 }
 
-Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
-                                          const Audience::Reports& canaries) {
-  std::map<uint64_t, std::set<std::string>> prefixes_by_process;
-  const auto add = [&](const Audience::Report* one) {
-    return prefixes_by_process[ProcessOf(*one)].insert(absl::StrJoin(one->prefixes(), "\n")).second;
+Audience::Reports Audience::FirstWithTheirProcesses(const Reports& ordered, size_t count,
+                                                    const Reports& canaries) const {
+  std::map<uint64_t, std::set<Spans>> reads_by_process;
+  const auto add = [&](const Report* one) {
+    Spans reads = KeysOf(*one);
+    std::ranges::sort(reads);
+    return reads_by_process[store::ProcessOf(one->id())].insert(std::move(reads)).second;
   };
   std::ranges::for_each(canaries, add);
-  Audience::Reports chosen;
-  for (const Audience::Report* one : ordered) {
+  Reports chosen;
+  for (const Report* one : ordered) {
     const bool is_first = chosen.size() < count;
-    if (!is_first && !prefixes_by_process.contains(ProcessOf(*one))) continue;
+    if (!is_first && !reads_by_process.contains(store::ProcessOf(one->id()))) continue;
     if (add(one) || is_first) chosen.push_back(one);
   }
   return chosen;

@@ -160,15 +160,16 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
   Audience::Reports others;
   int64_t own = 0;
   for (const Audience::Report* one : scene.audience) {
-    const auto rollout = taken.find(one->id());
-    if (rollout != taken.end() && rollout->second != scene.record.proposal().id()) {
-      lack = absl::StrCat("its applications take part in rollout ", rollout->second,
+    // A process in two rollouts could pass one of them only thanks to the values of the other.
+    const int64_t rollout = store::RolloutOfProcess(taken, one->id());
+    if (rollout != 0 && rollout != scene.record.proposal().id()) {
+      lack = absl::StrCat("its applications take part in rollout ", rollout,
                           ". To replace that one, abort it");
       // One that has begun goes on with the others, so that two never wait for each other.
       if (scene.living.empty()) return lack;
     } else if (is_label && std::ranges::count(one->labels(), text) == 0) {
       continue;
-    } else if (rollout != taken.end()) {
+    } else if (taken.contains(one->id())) {
       ++own;
     } else if (one->tries()) {
       others.push_back(one);
@@ -183,8 +184,8 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
   const int64_t size = is_label                             ? all
                        : stage.kind == store::Stage::kCount ? stage.number
                                                             : (all * stage.number + 99) / 100;
-  others = FirstWithTheirProcesses(audience_.Order(std::move(others), scene.living),
-                                   std::max<int64_t>(size - own, 0), scene.living);
+  others = audience_.FirstWithTheirProcesses(audience_.Order(std::move(others), scene.living),
+                                             std::max<int64_t>(size - own, 0), scene.living);
   if (taken.size() + others.size() > store::kCanariesMax)
     return absl::StrCat("all rollouts together can have ", store::kCanariesMax, " canaries");
   Step::Canaries& chosen = *step->mutable_choose();

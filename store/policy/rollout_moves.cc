@@ -35,6 +35,17 @@ Canaries CanariesOf(const PolicyState& state) {
   return all;
 }
 
+uint64_t ProcessOf(uint64_t application) {
+  // A small id is not random: a script may count its applications from 1.
+  return application <= UINT32_MAX ? application : application & ~uint64_t{UINT16_MAX};
+}
+
+int64_t RolloutOfProcess(const Canaries& canaries, uint64_t application) {
+  const auto first = canaries.lower_bound(ProcessOf(application));
+  const bool has_one = first != canaries.end() && ProcessOf(first->first) == ProcessOf(application);
+  return has_one ? first->second : 0;
+}
+
 bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
               ProposalRecord* record) {
   if (step.edition() != record->edition()) return false;
@@ -54,7 +65,10 @@ bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
   }
   const auto& chosen = step.choose().all();
   // Two rollouts may have chosen at the same time.
-  const auto is_taken = [&](const Canary& canary) { return taken.contains(canary.id()); };
+  const auto is_taken = [&](const Canary& canary) {
+    const int64_t other = RolloutOfProcess(taken, canary.id());
+    return taken.contains(canary.id()) || (other != 0 && other != record->proposal().id());
+  };
   if (step.has_choose() && taken.size() + chosen.size() <= kCanariesMax &&
       std::none_of(chosen.begin(), chosen.end(), is_taken)) {
     record->mutable_canaries()->MergeFrom(chosen);

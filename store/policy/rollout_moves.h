@@ -20,6 +20,11 @@ inline constexpr size_t kCanariesMax = 20'000;
 using Canaries = std::map<uint64_t, int64_t>;
 Canaries CanariesOf(const PolicyState& state);
 
+// The lowest id that an application of the same process can have.
+uint64_t ProcessOf(uint64_t application);
+// 0 if the process of the application is in no rollout.
+int64_t RolloutOfProcess(const Canaries& canaries, uint64_t application);
+
 inline bool HasPassedAll(const datum::policy::Rollout& rollout) {
   return rollout.stage() >= rollout.strategy().stages_size();
 }

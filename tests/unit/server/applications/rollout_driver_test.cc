@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "tests/unit/store/text_commands.h"
@@ -265,17 +266,37 @@ TEST(AudienceTest, AProgramIsStartingUntilItJudgesItsKeys) {
   EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), nullptr);
 }
 
-TEST(AudienceTest, AProcessTriesAllItsPrefixesTogether) {
+TEST(AudienceTest, AProcessTriesAllItsKeysTogether) {
+  const Audience audience({"/p/a", "/p/b"});
   std::vector<ReportRequest> fleet(6);
   Audience::Reports all;
-  for (size_t i = 0; i < fleet.size(); ++i) {
-    fleet[i].set_id((i % 2 << 16) + i);
-    fleet[i].add_prefixes(i < 4 ? "/db/" : "/shop/");
+  for (uint64_t i = 0; i < fleet.size(); ++i) {
+    fleet[i].set_id(((1 + i % 2) << 40) + i);
+    fleet[i].add_prefixes("/p/");
+    fleet[i].add_read_keys(base::Crc32c(i < 4 ? "/p/a" : "/p/b"));
     all.push_back(&fleet[i]);
   }
-  EXPECT_EQ(FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
-  EXPECT_EQ(FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
+  EXPECT_EQ(audience.FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
+  EXPECT_EQ(audience.FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
             Audience::Reports{all[5]});
+}
+
+TEST(RolloutDriverTest, AProcessIsInOneRolloutAtATime) {
+  constexpr uint64_t kProcess = uint64_t{1} << 40;
+  const store::Canaries taken = {{kProcess + 1, 7}};
+  store::ProposalRecord record;
+  record.mutable_proposal()->set_id(8);
+  record.mutable_proposal()->mutable_rollout()->mutable_strategy()->add_stages("1");
+  datum::applications::ListResponse listing;
+  ReportRequest& report = *listing.add_members()->add_applications()->mutable_report();
+  report.set_id(kProcess + 2);
+  report.set_tries(true);
+  report.add_prefixes("/p/");
+  RolloutDriver driver({"/p/a"});
+  EXPECT_FALSE(driver.Look(record, taken, listing, {}).has_value());
+  // The other rollout has chosen after this look.
+  store::TakeStep(driver.Look(record, {}, listing, {}).value(), taken, &record);
+  EXPECT_TRUE(record.canaries().empty());
 }
 
 }  // namespace
