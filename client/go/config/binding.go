@@ -78,6 +78,11 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 		last = update(c.View())
 	}
 	c.bindings = append(c.bindings, func(view *View) error {
+		// The end of the trial would have no value to give back.
+		if view.rollout != 0 && good == nil && last != nil {
+			c.reporter.reads.untried.Store("a binding without a good value", false)
+			return nil
+		}
 		err := update(view)
 		// A change of another key must not report the same value again.
 		if err != nil && (last == nil || last.Error() != err.Error()) {

@@ -91,3 +91,14 @@ func TestTheEndOfATrialTakesItsAcceptanceBack(t *testing.T) {
 		t.Fatal(acceptedMeanwhile, c.reporter.report)
 	}
 }
+
+func TestABindingWithoutAGoodValueGetsNoTrial(t *testing.T) {
+	c := newConfig(Options{OnError: func(error) {}})
+	c.publish(&View{revision: 1, values: map[string]string{}}, nil)
+	_, _ = BindKey(c, "a", func(value string) { t.Error("it has got", value) })
+	c.takeTrial(t.Context(), &applicationspb.Trial{Rollout: 1, Changes: []*applicationspb.Trial_Change{{Key: []byte("a")}}})
+	if c.reporter.reads.anyUntried() == "" {
+		t.Error("the trial would pass")
+	}
+	c.takeTrial(t.Context(), &applicationspb.Trial{})
+}

@@ -201,7 +201,7 @@ func follow(c *config.Config, names []string, read func(Keys) (any, error)) (*Li
 			live.good.Store(stored)
 		}
 		// Without a change, nobody is asked to load.
-		if err == nil && reflect.DeepEqual(values, last) {
+		if err == nil && live.changesRead.Load() == live.changes.Load() && reflect.DeepEqual(values, last) {
 			live.loads.Get()
 		}
 		return values, err

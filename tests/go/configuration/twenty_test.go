@@ -160,7 +160,7 @@ func (p projects) tryInJava(t *testing.T) {
 	r := newRig(t, 1)
 	r.write("/t/plain/once", "old", "/t/plain/often", "old", "/t/binding/a", "old", "/t/listener/a", "old")
 	application := run(t, p.java, "java -cp 'lib/*:.' Trying "+r.Member(0).Endpoint(), nil)
-	r.awaitTriers("/t/", 5)
+	r.awaitTriers("/t/", 6)
 	for i, key := range []string{"/t/many/k599", "/t/plain/once"} {
 		start(t, r.command("put", key, "new", "--rollout=1", "--bake=1ms")).await("needs a restart")
 		r.ctl("rollout", "abort", fmt.Sprint(i+1))
@@ -180,6 +180,8 @@ func (p projects) tryInJava(t *testing.T) {
 	application.await("pair has a and b")
 	r.ctl("rollout", "abort", "5")
 	apply.ends(1, "a needs b")
+
+	start(t, r.command("put", "/t/empty/a", "first", "--rollout=1", "--bake=1ms")).await("needs a restart")
 }
 
 func (p projects) tryWithKoanf(t *testing.T) {
@@ -190,4 +192,9 @@ func (p projects) tryWithKoanf(t *testing.T) {
 		start(t, r.command("put", "/t/watched.yml", value, "--rollout=1", "--bake=1ms")).ends(0, "Written")
 	}
 	start(t, r.command("put", "/t/once.yml", "a: 2", "--rollout=1", "--bake=1ms")).await("needs a restart")
+	r.write("/t/other", "")
+	must.Happen(t, "the canary has the other key", func() bool {
+		return strings.Contains(r.ctl("applications", "--write-out=json"), `"accepted_revision":5`)
+	})
+	r.has(r.ctl("applications", "--write-out=json"), `"needs_restart":"once.yml"`)
 }

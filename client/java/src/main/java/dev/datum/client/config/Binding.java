@@ -67,6 +67,11 @@ public final class Binding<T> implements Supplier<T> {
     onGet = listener;
   }
 
+  /** The end of a trial would have no value to give back. */
+  boolean cannotTry() {
+    return good == null && error != null && !hasTrial;
+  }
+
   boolean mustReturn() {
     return hasTrial && good != null;
   }

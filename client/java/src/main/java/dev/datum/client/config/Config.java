@@ -217,7 +217,10 @@ public final class Config implements AutoCloseable {
     }
     List<String> names = tried.isEmpty() ? written : union(tried, written);
     unreturned = List.of();
-    bindings.forEach(binding -> binding.update(next, this::report));
+    bindingsOf(next).forEach(binding -> binding.update(next, this::report));
+    if (bindingsOf(next).size() < bindings.size()) {
+      reporter.readKeys.noteUntried("a binding without a good value");
+    }
     try {
       if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
         options.onChange.accept(next, names);
@@ -238,6 +241,10 @@ public final class Config implements AutoCloseable {
     if (!closed) {
       Thread.interrupted();
     }
+  }
+
+  private List<Binding<?>> bindingsOf(View shown) {
+    return bindings.stream().filter(one -> shown.rollout() == 0 || !one.cannotTry()).toList();
   }
 
   private static List<String> union(Collection<String> some, Collection<String> others) {
@@ -314,7 +321,10 @@ public final class Config implements AutoCloseable {
       return;
     }
     List<String> refusals =
-        bindings.stream().flatMap(one -> one.refusal().stream()).map(Causes::messageOf).toList();
+        bindingsOf(view).stream()
+            .flatMap(one -> one.refusal().stream())
+            .map(Causes::messageOf)
+            .toList();
     if (view.rollout() != 0 && !refusals.isEmpty()) {
       failTrial(String.join("\n", refusals));
       return;

@@ -62,6 +62,10 @@ final class ReadKeys {
     }
   }
 
+  void noteUntried(String what) {
+    untried.put(what, false);
+  }
+
   void noteAll(boolean isTrial) {
     hasAll = true;
     if (binder != Thread.currentThread()) {
