@@ -43,7 +43,7 @@ std::string DefaultName(const SyncArguments& wanted) {
 
 Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
                      const SyncedFolder* folder)
-    : wanted_(wanted), prefix_(prefix), folder_(*folder) {
+    : wanted_(wanted), prefix_(prefix), folder_(*folder), retry_pause_(kFirstRetry) {
   report_.set_id(base::EntropySeed());
   report_.set_name(base::AsUtf8(wanted.name.empty() ? DefaultName(wanted) : wanted.name));
   report_.add_prefixes(prefix);
@@ -78,8 +78,7 @@ void Installer::Take(KeysAtMoment keys) {
   }
   // A check may refuse the stored keys, and the trial must end nevertheless.
   ReturnToGood();
-  if (!refusal_.ok() && !wanted_.reload.empty() && folder_.OwesReload())
-    retry_at_ = std::min(retry_at_, clock_.Now() + retry_pause_);
+  PlanReload();
   report_.set_refused_revision(refusal_.ok() ? 0 : keys.revision);
   if (refusal_.ok()) report_.set_accepted_revision(keys.revision);
   // Without good files, a trial has no way back.
@@ -154,6 +153,12 @@ void Installer::LeaveTrial() {
   if (stored_.has_value()) return Take(*std::move(stored_));
   ReturnToGood();
   RepeatReload();
+  PlanReload();
+}
+
+void Installer::PlanReload() {
+  if (!wanted_.reload.empty() && folder_.OwesReload())
+    retry_at_ = std::min(retry_at_, clock_.Now() + retry_pause_);
 }
 
 void Installer::RepeatReload() {

@@ -55,6 +55,7 @@ class Installer {
   void ForgetTrial();
   void ReturnToGood() const;
   // After a failed reload, the program may still run with a trial or with refused files.
+  void PlanReload();
   void RepeatReload();
   Files FilesOf(KeysAtMoment* keys);
   // Errors: Aborted if the files are the cause for certain.
@@ -73,7 +74,7 @@ class Installer {
   std::vector<std::string> unfit_;
   absl::Status refusal_;
   Files refused_files_;
-  base::Duration retry_pause_{};
+  base::Duration retry_pause_;
   base::TimePoint retry_at_ = base::kForever;
   std::optional<datum::applications::Trial> trial_;
   // The keys under the trial. They may be newer than the good files.

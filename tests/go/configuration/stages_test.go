@@ -5,6 +5,7 @@ package configuration
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -414,4 +415,29 @@ func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	}
 	f.ctl("rollout", "show", "1", "--wait")
 	f.has(f.says(1, "rollout", "show", "2", "--wait"), "as revision 4, but it was refused, and rolled back as revision 5")
+}
+
+func TestARolloutWaitsForAProgramThatHasNoFilesYet(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	for i := range 2 {
+		start(t, f.command("sync", t.TempDir(), "--prefix=/p/new", fmt.Sprint("--name=new@", i)))
+	}
+	must.Happen(t, "both refuse", func() bool { return strings.Count(f.ctl("applications"), "no key has the prefix") == 2 })
+	start(t, f.command("put", "/p/new/a", "first", "--rollout=1", "--bake=1ms")).await(`no instance of "new" has tried it`)
+}
+
+func TestSyncRepeatsAReloadWithoutACluster(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	f.rollOut("new", "1", "--bake=1h")
+	f.allHave("new")
+	f.programs[0].kill()
+	f.killAll()
+	shell(t, f.homes[0], "touch busy")
+	command := exec.Command(os.Getenv("DATUMCTL"), "sync", "live", "--prefix=/p", "--endpoints="+f.Member(0).Endpoint(),
+		"--reload", "! rm busy && echo $(cat live/a) >>loaded")
+	command.Dir = f.homes[0]
+	start(t, command)
+	f.allHave("old")
 }
