@@ -17,8 +17,11 @@ constexpr int kUntriedProgramsMax = 256;
 
 std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
   std::map<std::string_view, int> counts;
-  for (const Audience::Report* one : reports)
-    counts[ProgramOf(one->name())] += one->tries() ? 1 : 0;
+  for (const Audience::Report* one : reports) {
+    // It cannot try, but it will take the change as its first values.
+    const bool has_no_values = one->accepted_revision() == 0 && one->refused_revision() != 0;
+    counts[ProgramOf(one->name())] += one->tries() || has_no_values ? 1 : 0;
+  }
   return counts;
 }
 
@@ -125,17 +128,17 @@ const Audience::Report* FindStarting(const Audience::Reports& all,
   return found == all.end() ? nullptr : *found;
 }
 
-Audience::Reports Audience::FirstWithTheirProcesses(const Reports& ordered, size_t count,
-                                                    const Reports& canaries) const {
-  std::map<uint64_t, std::set<Spans>> reads_by_process;
-  const auto add = [&](const Report* one) {
-    Spans reads = KeysOf(*one);
-    std::ranges::sort(reads);
+Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
+                                          const Audience::Reports& canaries) {
+  std::map<uint64_t, std::set<std::set<std::string>>> reads_by_process;
+  const auto add = [&](const Audience::Report* one) {
+    std::set<std::string> reads(one->prefixes().begin(), one->prefixes().end());
+    for (const uint32_t checksum : one->read_keys()) reads.insert(std::to_string(checksum));
     return reads_by_process[store::ProcessOf(one->id())].insert(std::move(reads)).second;
   };
   std::ranges::for_each(canaries, add);
-  Reports chosen;
-  for (const Report* one : ordered) {
+  Audience::Reports chosen;
+  for (const Audience::Report* one : ordered) {
     const bool is_first = chosen.size() < count;
     if (!is_first && !reads_by_process.contains(store::ProcessOf(one->id()))) continue;
     if (add(one) || is_first) chosen.push_back(one);

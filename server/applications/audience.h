@@ -38,10 +38,6 @@ class Audience {
   // The order in which stages take further applications. It reaches all keys and all programs
   // early, and is otherwise that of the ids.
   Reports Order(Reports others, const Reports& canaries) const;
-  // The first `count`, and for each process among them or the canaries, the applications that read
-  // other changed keys. A process must try its whole part of a change.
-  Reports FirstWithTheirProcesses(const Reports& ordered, size_t count,
-                                  const Reports& canaries) const;
 
  private:
   // Places in `keys_`: the first, and the one behind the last.
@@ -60,5 +56,10 @@ class Audience {
 // One that has not judged its keys yet, of a program without a canary. Null if there is none.
 const Audience::Report* FindStarting(const Audience::Reports& all,
                                      const Audience::Reports& canaries);
+
+// The first `count`, and for each process among them or the canaries, the applications with other
+// prefixes or reads. A process must try its whole part of a change.
+Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
+                                          const Audience::Reports& canaries);
 
 }  // namespace server

@@ -184,8 +184,8 @@ std::string RolloutDriver::Choose(const Scene& scene, const store::Canaries& tak
   const int64_t size = is_label                             ? all
                        : stage.kind == store::Stage::kCount ? stage.number
                                                             : (all * stage.number + 99) / 100;
-  others = audience_.FirstWithTheirProcesses(audience_.Order(std::move(others), scene.living),
-                                             std::max<int64_t>(size - own, 0), scene.living);
+  others = FirstWithTheirProcesses(audience_.Order(std::move(others), scene.living),
+                                   std::max<int64_t>(size - own, 0), scene.living);
   if (taken.size() + others.size() > store::kCanariesMax)
     return absl::StrCat("all rollouts together can have ", store::kCanariesMax, " canaries");
   Step::Canaries& chosen = *step->mutable_choose();

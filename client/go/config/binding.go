@@ -81,6 +81,7 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 		// The end of the trial would have no value to give back.
 		if view.rollout != 0 && good == nil && last != nil {
 			c.reporter.reads.untried.Store("a binding without a good value", false)
+			last = update(c.stored.Load())
 			return nil
 		}
 		err := update(view)

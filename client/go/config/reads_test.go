@@ -95,10 +95,16 @@ func TestTheEndOfATrialTakesItsAcceptanceBack(t *testing.T) {
 func TestABindingWithoutAGoodValueGetsNoTrial(t *testing.T) {
 	c := newConfig(Options{OnError: func(error) {}})
 	c.publish(&View{revision: 1, values: map[string]string{}}, nil)
-	_, _ = BindKey(c, "a", func(value string) { t.Error("it has got", value) })
+	var got []string
+	_, _ = BindKey(c, "a", func(value string) { got = append(got, value) })
+	_, _ = BindKey(c, "b", func(value string) { got = append(got, value) })
 	c.takeTrial(t.Context(), &applicationspb.Trial{Rollout: 1, Changes: []*applicationspb.Trial_Change{{Key: []byte("a")}}})
 	if c.reporter.reads.anyUntried() == "" {
 		t.Error("the trial would pass")
+	}
+	c.publish(&View{revision: 2, values: map[string]string{"b": "stored"}}, []string{"b"})
+	if len(got) != 1 || got[0] != "stored" {
+		t.Errorf("the callbacks have got %q", got)
 	}
 	c.takeTrial(t.Context(), &applicationspb.Trial{})
 }

@@ -182,6 +182,8 @@ func (p projects) tryInJava(t *testing.T) {
 	apply.ends(1, "a needs b")
 
 	start(t, r.command("put", "/t/empty/a", "first", "--rollout=1", "--bake=1ms")).await("needs a restart")
+	r.write("/t/empty/b", "the stored mend")
+	application.await("the stored mend")
 }
 
 func (p projects) tryWithKoanf(t *testing.T) {

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/crc32c.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "tests/unit/store/text_commands.h"
@@ -267,17 +266,16 @@ TEST(AudienceTest, AProgramIsStartingUntilItJudgesItsKeys) {
 }
 
 TEST(AudienceTest, AProcessTriesAllItsKeysTogether) {
-  const Audience audience({"/p/a", "/p/b"});
   std::vector<ReportRequest> fleet(6);
   Audience::Reports all;
   for (uint64_t i = 0; i < fleet.size(); ++i) {
     fleet[i].set_id(((1 + i % 2) << 40) + i);
-    fleet[i].add_prefixes("/p/");
-    fleet[i].add_read_keys(base::Crc32c(i < 4 ? "/p/a" : "/p/b"));
+    fleet[i].add_prefixes(i == 4 ? "/p/db/" : "/p/");
+    if (i == 5) fleet[i].add_read_keys(1);
     all.push_back(&fleet[i]);
   }
-  EXPECT_EQ(audience.FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
-  EXPECT_EQ(audience.FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
+  EXPECT_EQ(FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
+  EXPECT_EQ(FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
             Audience::Reports{all[5]});
 }
 

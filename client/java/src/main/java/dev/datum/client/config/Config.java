@@ -217,10 +217,7 @@ public final class Config implements AutoCloseable {
     }
     List<String> names = tried.isEmpty() ? written : union(tried, written);
     unreturned = List.of();
-    bindingsOf(next).forEach(binding -> binding.update(next, this::report));
-    if (bindingsOf(next).size() < bindings.size()) {
-      reporter.readKeys.noteUntried("a binding without a good value");
-    }
+    bindings.forEach(binding -> update(binding, next));
     try {
       if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
         options.onChange.accept(next, names);
@@ -243,8 +240,13 @@ public final class Config implements AutoCloseable {
     }
   }
 
-  private List<Binding<?>> bindingsOf(View shown) {
-    return bindings.stream().filter(one -> shown.rollout() == 0 || !one.cannotTry()).toList();
+  private void update(Binding<?> binding, View next) {
+    if (next.rollout() != 0 && binding.cannotTry()) {
+      reporter.readKeys.noteUntried("a binding without a good value");
+      binding.update(stored.shown(stored.values, 0, reporter.readKeys), this::report);
+    } else {
+      binding.update(next, this::report);
+    }
   }
 
   private static List<String> union(Collection<String> some, Collection<String> others) {
@@ -321,7 +323,8 @@ public final class Config implements AutoCloseable {
       return;
     }
     List<String> refusals =
-        bindingsOf(view).stream()
+        bindings.stream()
+            .filter(one -> view.rollout() == 0 || !one.cannotTry())
             .flatMap(one -> one.refusal().stream())
             .map(Causes::messageOf)
             .toList();
