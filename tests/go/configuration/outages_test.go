@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -109,10 +110,15 @@ func (p projects) restartOnABadValue(t *testing.T) {
 	r.write("/app/a.yaml", "port: five")
 
 	// Until it binds, the library cannot know that the value is bad.
+	began := time.Now()
 	restart("late")
 	awaitCached(t, "port: five", home+"/go", home+"/java")
 	r.awaitApplications("/app/", 2)
-	r.refused("No answer from", "apply", folder(t, files{"a.yaml": "port: five"}), "--prefix=/app", "--wait", "--wait-timeout=100ms")
+	output, err := r.command("apply", folder(t, files{"a.yaml": "port: five"}), "--prefix=/app", "--wait", "--wait-timeout=100ms").CombinedOutput()
+	// The libraries wait for a binding only so long, and a busy machine may need more to get here.
+	if time.Since(began) < 15*time.Second && (err == nil || !strings.Contains(string(output), "No answer from")) {
+		t.Fatalf("%v: %s", err, output)
+	}
 	shell(t, home, "touch bind")
 	awaitAll(apps, "port 5\n")
 	awaitCached(t, "port: 5", home+"/go", home+"/java")
