@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the metrics of a write cost.
+// What the metrics of a write cost. The exit code is 1 if that is 2 us or more.
+//
+//   ./bazelw run //tests/bench/metrics:write_bench
 
 #include <algorithm>
+#include <cstdio>
 #include <string>
 #include <utility>
 
 #include "glog/logging.h"
-#include "gtest/gtest.h"
 #include "server/metrics/call_metrics.h"
 #include "server/metrics/node_metrics.h"
 #include "tests/unit/server/lone_member.h"
@@ -19,13 +21,9 @@ namespace {
 constexpr char kPut[] = "/etcdserverpb.KV/Put";
 constexpr int kRounds = 200;
 constexpr int kWrites = 1000;
-// It is about 0.4 us on a busy machine, and the goal is 0.2 us. Only a lock that threads wait for,
-// a system call or a search through all metrics for each write would exceed this limit.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr double kNanosecondsMax = 50'000;
-#else
+// The goal is 0.2 us. Only a lock that threads wait for, a system call or a search through all
+// metrics for each write would exceed this limit.
 constexpr double kNanosecondsMax = 2'000;
-#endif
 
 // Ends each write at once, so that almost only the metrics take time.
 class InstantReplica final : public Replica {
@@ -63,11 +61,11 @@ double NanosecondsOfAWrite(const MethodRegistry& registry) {
     }
     fastest = std::min(fastest, clock.Now() - began);
   }
-  EXPECT_EQ(ended, kRounds * kWrites);
+  CHECK_EQ(ended, kRounds * kWrites);
   return static_cast<double>(fastest.count()) / kWrites;
 }
 
-TEST(WriteCostTest, CountingAWriteTakesLittleTime) {
+double NanosecondsOfTheMetrics() {
   const LoneClock clock;
   InstantReplica replica;
   NodeMetrics node(&clock);
@@ -78,10 +76,14 @@ TEST(WriteCostTest, CountingAWriteTakesLittleTime) {
   plain.AddUnary(OpenMethod(kPut), PutTo(&replica));
   measured.AddUnary(OpenMethod(kPut), PutTo(node.Measure(&replica)));
   calls.Measure(&measured);
-  const double cost = NanosecondsOfAWrite(measured) - NanosecondsOfAWrite(plain);
-  LOG(INFO) << "nanoseconds=" << cost;
-  EXPECT_LT(cost, kNanosecondsMax);
+  return NanosecondsOfAWrite(measured) - NanosecondsOfAWrite(plain);
 }
 
 }  // namespace
 }  // namespace server
+
+int main() {
+  const double cost = server::NanosecondsOfTheMetrics();
+  std::printf("the metrics of a write take %.0f ns\n", cost);
+  return cost < server::kNanosecondsMax ? 0 : 1;
+}
