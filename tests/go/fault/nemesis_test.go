@@ -26,7 +26,8 @@ func TestStaleReadsAreFound(t *testing.T) {
 	err := RunNemesis(NemesisOptions{Binary: os.Getenv(launcher.ServerVariable),
 		Length: 10 * time.Second, Seed: 1, Local: true, Only: []string{"pause"}, StaleReads: true,
 		Print: func(string, ...any) {}})
-	if err == nil || !strings.Contains(err.Error(), "no order of its") {
+	// A stale read always has an old revision. It has an old value only if its key has just changed.
+	if err == nil || !strings.Contains(err.Error(), "VIOLATION: back in time") {
 		t.Fatalf("not found: %v", err)
 	}
 }
