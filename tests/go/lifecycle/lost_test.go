@@ -180,7 +180,10 @@ func asksForAReader(t *testing.T, isRestored bool) {
 	s.flags = nil
 	s.restoreByHand("reader.db")
 	s.start(0, 1, 2)
-	s.said(5, "member does not serve")
+	// The first start on these directories would ignore the restore's flags.
+	s.whole()
+	// The reader logs an error, restarts, and answers again when it logs this warning.
+	s.said(5, "\twarn\t.*member does not serve")
 	s.restore("b", s.home+"/reader.db")
 	if next := s.put("next"); next <= highest {
 		t.Errorf("revision %d was given out twice", next)
