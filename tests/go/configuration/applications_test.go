@@ -25,7 +25,7 @@ type projects struct{ golang, java, spring string }
 
 func TestApplicationsOutsideTheCheckout(t *testing.T) {
 	made := projects{newGoProject(t), newJavaProject(t), newSpringProject(t)}
-	for name, test := range map[string]func(*testing.T){
+	tests := map[string]func(*testing.T){
 		"tutorial": made.runTutorial, "faults": made.runFaults, "values in Java": made.decodeInJava,
 		"values": made.decodeTheTable, "outages": made.runOutages, "cache": made.restartOnABadValue,
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
@@ -37,10 +37,13 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"schemas":            made.compareSchemaWithBinder,
 		"effects":            made.compareEffectsWithRuns,
 		"Boot 3 with jasypt": func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "jasypt") },
-		"Boot 3 with Cloud":  func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "cloud3") },
-		"Boot 4":             func(t *testing.T) { made.compareWithFreshStarts(t, "lib") },
 		"Boot 4 with Cloud":  func(t *testing.T) { made.compareWithFreshStarts(t, "lib", "cloud") },
-	} {
+	}
+	if must.RunLong() {
+		tests["Boot 3 with Cloud"] = func(t *testing.T) { made.compareWithFreshStarts(t, "lib3", "cloud3") }
+		tests["Boot 4"] = func(t *testing.T) { made.compareWithFreshStarts(t, "lib") }
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}
 }

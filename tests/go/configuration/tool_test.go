@@ -23,7 +23,8 @@ import (
 )
 
 // How long a test waits for something that must happen.
-const patience = 90 * time.Second
+// It only ends a test that hangs. Beside other tests, Spring alone needs minutes to start.
+const patience = 5 * time.Minute
 
 // With less, a busy machine causes elections.
 const electionTimeout = "--election-timeout=2000"
