@@ -4,36 +4,20 @@
 
 #include <algorithm>
 #include <iostream>
-#include <memory>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/applications.h"
-#include "client/ctl/applications/waiting.h"
-#include "client/ctl/commands.h"
-#include "client/ctl/json.h"
-#include "store/policy/stages.h"
 
 namespace client {
-namespace {
 
-using datum::policy::Canary;
 using datum::policy::ProgressResponse;
 using datum::policy::Proposal;
-using datum::policy::SteerRequest;
-
-struct RolloutArguments {
-  int64_t id = 0;
-  std::string reason;
-  bool all = false;
-  bool follows = false;
-};
 
 std::string TimeOfMs(int64_t time_ms) { return absl::FormatDuration(absl::Milliseconds(time_ms)); }
 
@@ -51,7 +35,6 @@ std::string PlaceOf(const datum::policy::Rollout& rollout) {
                       stages[rollout.stage()], ")");
 }
 
-// Empty while there is nothing to say.
 std::string NewsOf(const ProgressResponse& shown) {
   const datum::policy::Rollout& rollout = shown.proposal().rollout();
   const datum::policy::Progress& progress = shown.progress();
@@ -82,107 +65,6 @@ absl::StatusOr<ProgressResponse> ReadProgress(const Client& client, int64_t id) 
   request.set_id(id);
   return client.RolloutProgress(request);
 }
-
-void PrintRollout(const Command& command, const ProgressResponse& shown) {
-  if (command.arguments.format == OutputFormat::kJson) {
-    std::cout << GoJson(shown) << "\n";
-    return;
-  }
-  const auto print = [](const char* name, const std::string& text) {
-    if (!text.empty()) std::cout << name << base::Printable(text) << "\n";
-  };
-  const Proposal& proposal = shown.proposal();
-  std::cout << "Rollout " << proposal.id() << " " << EndOfRollout(shown) << "\n";
-  print("It ", NewsOf(shown));
-  if (shown.progress().baked_ms() >= 1000)
-    print("Baked: ", TimeOfMs(shown.progress().baked_ms() / 1000 * 1000));
-  print("Stages: ", StagesOf(proposal.rollout().strategy()));
-  print("Keys: ", absl::StrCat(proposal.change_count(), " in ", proposal.common_prefix()));
-  print("Author: ", proposal.author());
-  print("Message: ", proposal.message());
-  for (const Canary& canary : shown.progress().canaries()) {
-    print("Canary: ", absl::StrCat(canary.name(), canary.client().empty() ? "" : " at ",
-                                   canary.client(), ", since stage ", canary.stage() + 1, ", ",
-                                   absl::StrReplaceAll(
-                                       absl::AsciiStrToLower(Canary::State_Name(canary.state())),
-                                       {{"_", " a "}})));
-  }
-}
-
-Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
-  datum::policy::ProposalListRequest request;
-  request.set_with_closed(wanted.all);
-  ASSIGN_OR_RETURN(auto list, command->client->ProposalList(request));
-  Rows rows;
-  for (const Proposal& each : std::exchange(*list.mutable_proposals(), {})) {
-    if (!each.has_rollout()) continue;
-    *list.add_proposals() = each;
-    rows.push_back({absl::StrCat(each.id()), StateOfRollout(each),
-                    each.rollout().has_begun() ? PlaceOf(each.rollout()) : "-",
-                    each.author().empty() ? "-" : each.author(), each.common_prefix(),
-                    each.message()});
-  }
-  PrintList(command->arguments.format, list,
-            {"ID", "STATE", "STAGE", "AUTHOR", "PREFIX", "MESSAGE"}, rows);
-  return kDone;
-}
-
-// The commands that follow the rollout may use up a limit of requests.
-auto Insist(const auto& call) {
-  auto response = call();
-  for (int left = 200; left > 0 && absl::IsResourceExhausted(response.status()); --left) {
-    absl::SleepFor(absl::Milliseconds(25));
-    response = call();
-  }
-  return response;
-}
-
-absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
-  command->arguments.keys.wait_timeout =
-      absl::Milliseconds(store::OrOneMinute(written.wait().timeout_ms()));
-  absl::Status judged = AwaitVerdict(*command, written.revision());
-  if (!absl::IsNotFound(judged)) return judged;
-  // If the cluster has only dropped the wait, the rollout has its result.
-  ASSIGN_OR_RETURN(const ProgressResponse shown,
-                   Insist([&] { return ReadProgress(*command->client, written.id()); }));
-  const Proposal& now = shown.proposal();
-  if (now.digest() != written.digest() || now.revision() != written.revision())
-    return absl::AbortedError("the cluster was restored, and no longer has this revision");
-  return now.reason().empty() ? absl::OkStatus() : absl::AbortedError(now.reason());
-}
-
-// Without an action, it only shows the rollout.
-Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::Action action) {
-  const Client& client = *command->client;
-  ProgressResponse shown;
-  // Nothing must hold up an abort.
-  if (action != SteerRequest::ABORT) {
-    RETURN_IF_ERROR(CheckServerHasRollouts(client));
-    ASSIGN_OR_RETURN(shown, Insist([&] { return ReadProgress(client, wanted.id); }));
-    if (!shown.proposal().has_rollout())
-      return absl::NotFoundError(absl::StrCat("proposal ", wanted.id, " has no stages"));
-  }
-  if (action != SteerRequest::NONE) {
-    SteerRequest request;
-    request.set_id(wanted.id);
-    request.set_action(action);
-    request.set_stage(shown.proposal().rollout().stage());
-    request.set_reason(wanted.reason);
-    ASSIGN_OR_RETURN(const auto response, Insist([&] { return client.RolloutSteer(request); }));
-    *shown.mutable_proposal() = response.proposal();
-    shown.clear_progress();
-  } else if (wanted.follows) {
-    ASSIGN_OR_RETURN(*shown.mutable_proposal(), FollowProposal(*command, shown.proposal()));
-    shown.clear_progress();
-  }
-  PrintRollout(*command, shown);
-  if (!wanted.follows || !shown.proposal().has_wait()) return kDone;
-  std::cout.flush();
-  const absl::Status judged = AwaitWrittenRollout(command, shown.proposal());
-  return judged.ok() ? kDone : Fail(judged, kFailed);
-}
-
-}  // namespace
 
 absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& proposal) {
   const std::string name =
@@ -249,32 +131,6 @@ std::string StagesOf(const datum::policy::Strategy& strategy) {
 
 std::ostream& ProgressOutput(const Command& command) {
   return command.arguments.format == OutputFormat::kJson ? std::cerr : std::cout;
-}
-
-void AddRollout(CLI::App* parent, Arguments* arguments) {
-  const auto wanted = std::make_shared<RolloutArguments>();
-  CLI::App* const group =
-      AddGroup(parent, "rollout", "Shows and steers changes that go out in stages. Only for Datum");
-  AddVerb(group, "list", "Lists the open rollouts", {With(ListRollouts, wanted), kNoFields},
-          arguments)
-      ->add_flag("--all", wanted->all, "also those that have ended in the last 7 days");
-  const auto add = [&](const char* name, SteerRequest::Action action, const char* help) {
-    CLI::App* const verb =
-        AddVerb(group, name, help, {With(RunRollout, wanted, action), kSimpleOrJson}, arguments);
-    verb->add_option("id", wanted->id, "the number of the rollout")->required();
-    return verb;
-  };
-  add("show", SteerRequest::NONE, "Prints the stage, its applications, and why it waits")
-      ->add_flag("--wait", wanted->follows, "follow it to its end, and fail if its `apply` would");
-  add("pause", SteerRequest::PAUSE, "Stops the bake time. The stage keeps the values");
-  add("resume", SteerRequest::RESUME, "Goes on, and replaces applications that have stopped");
-  add("promote", SteerRequest::PROMOTE,
-      "Ends the stage now. After the last one, the change is written");
-  add("abort", SteerRequest::ABORT, "Returns all applications to the stored keys")
-      ->add_option("-m,--message", wanted->reason, "the reason")
-      ->check(CheckShortText);
-  AddNote(group, "`apply --rollout` starts a rollout, and `proposal show` prints its diff.");
-  AddExamples(group, {"rollout show 7", "rollout abort 7 -m 'more errors'"});
 }
 
 }  // namespace client

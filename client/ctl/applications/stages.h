@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// stages.h: shows a rollout while it runs. The command `rollout` is here too.
+// stages.h: follows a rollout, and puts its state into words.
 //
 // Threads: the main thread.
 
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -15,6 +16,15 @@
 #include "client/ctl/command.h"
 
 namespace client {
+
+std::string TimeOfMs(int64_t time_ms);
+std::string StateOfRollout(const datum::policy::Proposal& proposal);
+std::string PlaceOf(const datum::policy::Rollout& rollout);
+// Empty while there is nothing to say.
+std::string NewsOf(const datum::policy::ProgressResponse& shown);
+std::string EndOfRollout(const datum::policy::ProgressResponse& shown);
+
+absl::StatusOr<datum::policy::ProgressResponse> ReadProgress(const Client& client, int64_t id);
 
 // Prints each change of an open proposal, and returns it when it is written. It outlasts outages.
 // Errors: Aborted with the reason, if it has ended otherwise.
