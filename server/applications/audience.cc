@@ -6,6 +6,7 @@
 #include <map>
 #include <tuple>
 
+#include "absl/hash/hash.h"
 #include "base/crc32c.h"
 #include "store/format/errors.h"
 #include "store/policy/rollout_moves.h"
@@ -130,11 +131,13 @@ const Audience::Report* FindStarting(const Audience::Reports& all,
 
 Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
                                           const Audience::Reports& canaries) {
-  std::map<uint64_t, std::set<std::set<std::string>>> reads_by_process;
+  // Hashes, because thousands of applications may each read hundreds of keys.
+  std::map<uint64_t, std::set<size_t>> reads_by_process;
   const auto add = [&](const Audience::Report* one) {
-    std::set<std::string> reads(one->prefixes().begin(), one->prefixes().end());
-    for (const uint32_t checksum : one->read_keys()) reads.insert(std::to_string(checksum));
-    return reads_by_process[store::ProcessOf(one->id())].insert(std::move(reads)).second;
+    const size_t reads =
+        absl::HashOf(std::set<std::string_view>(one->prefixes().begin(), one->prefixes().end()),
+                     std::set<uint32_t>(one->read_keys().begin(), one->read_keys().end()));
+    return reads_by_process[store::ProcessOf(one->id())].insert(reads).second;
   };
   std::ranges::for_each(canaries, add);
   Audience::Reports chosen;
