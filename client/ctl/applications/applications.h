@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/time/clock.h"
 #include "client/client.h"
 
 namespace client {
@@ -22,6 +23,19 @@ std::string ReasonIn(const datum::applications::Application& application,
 std::string CountOfApplications(int count);
 // True for the errors after which a poll goes on.
 bool MayPass(const absl::Status& status);
+
+// True for too many requests or answers at a time. False for a full store, and for too many keys.
+bool IsBusy(const absl::Status& status);
+
+// Repeats a call for 5 s while IsBusy. Earlier calls of the same command, or the polls of another
+// one, may have used up a limit of requests. A `call` with several requests needs a second's pause.
+auto WhileBusy(absl::Duration pause, const auto& call) {
+  for (absl::Duration left = absl::Seconds(5);; left -= pause) {
+    auto result = call();
+    if (left < pause || !IsBusy(result.status())) return result;
+    absl::SleepFor(pause);
+  }
+}
 
 // `revision` is that of a ListRequest. Errors: as in client/client.h.
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,

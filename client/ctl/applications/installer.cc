@@ -164,6 +164,7 @@ void Installer::PlanReload() {
 void Installer::RepeatReload() {
   if (!WantsRetry() || !folder_.OwesReload()) return;
   Reload(folder_.Current()).IgnoreError();
+  retry_pause_ = std::min(2 * retry_pause_, kLongestRetry);
   retry_at_ = clock_.Now() + retry_pause_;
 }
 

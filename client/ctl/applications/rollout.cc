@@ -9,9 +9,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/time/clock.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/applications/applications.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
@@ -77,15 +77,8 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
   return kDone;
 }
 
-// The commands that follow the rollout may use up a limit of requests.
-auto Insist(const auto& call) {
-  auto response = call();
-  for (int left = 200; left > 0 && absl::IsResourceExhausted(response.status()); --left) {
-    absl::SleepFor(absl::Milliseconds(25));
-    response = call();
-  }
-  return response;
-}
+// Shorter than the pauses of the commands that follow the rollout.
+constexpr absl::Duration kSteeringPause = absl::Milliseconds(25);
 
 absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
   command->arguments.keys.wait_timeout =
@@ -93,8 +86,9 @@ absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
   absl::Status judged = AwaitVerdict(*command, written.revision());
   if (!absl::IsNotFound(judged)) return judged;
   // If the cluster has only dropped the wait, the rollout has its result.
-  ASSIGN_OR_RETURN(const ProgressResponse shown,
-                   Insist([&] { return ReadProgress(*command->client, written.id()); }));
+  ASSIGN_OR_RETURN(const ProgressResponse shown, WhileBusy(kSteeringPause, [&] {
+                     return ReadProgress(*command->client, written.id());
+                   }));
   const Proposal& now = shown.proposal();
   if (now.digest() != written.digest() || now.revision() != written.revision())
     return absl::AbortedError("the cluster was restored, and no longer has this revision");
@@ -108,7 +102,8 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
   // Nothing must hold up an abort.
   if (action != SteerRequest::ABORT) {
     RETURN_IF_ERROR(CheckServerHasRollouts(client));
-    ASSIGN_OR_RETURN(shown, Insist([&] { return ReadProgress(client, wanted.id); }));
+    ASSIGN_OR_RETURN(shown,
+                     WhileBusy(kSteeringPause, [&] { return ReadProgress(client, wanted.id); }));
     if (!shown.proposal().has_rollout())
       return absl::NotFoundError(absl::StrCat("proposal ", wanted.id, " has no stages"));
   }
@@ -118,7 +113,8 @@ Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::
     request.set_action(action);
     request.set_stage(shown.proposal().rollout().stage());
     request.set_reason(wanted.reason);
-    ASSIGN_OR_RETURN(const auto response, Insist([&] { return client.RolloutSteer(request); }));
+    ASSIGN_OR_RETURN(const auto response,
+                     WhileBusy(kSteeringPause, [&] { return client.RolloutSteer(request); }));
     *shown.mutable_proposal() = response.proposal();
     shown.clear_progress();
   } else if (wanted.follows) {

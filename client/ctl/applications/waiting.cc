@@ -126,16 +126,6 @@ std::string FateOf(const Command& command, const Outcome& outcome) {
   });
 }
 
-// The polls may have used up a limit of requests.
-template <typename Call>
-auto AfterPolls(Call call) {
-  for (int left = 5;; --left) {
-    auto result = call();
-    if (left == 0 || !absl::IsResourceExhausted(result.status())) return result;
-    absl::SleepFor(absl::Seconds(1));
-  }
-}
-
 // The parts of `outer` that the applications follow. True if one of them has ever accepted keys.
 std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
   std::map<std::string, bool> all;
@@ -158,7 +148,8 @@ absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& pr
   request.mutable_at()->set_revision(at);
   request.set_limit(1);
   while (true) {
-    ASSIGN_OR_RETURN(const auto page, AfterPolls([&] { return client.History(request); }));
+    ASSIGN_OR_RETURN(const auto page,
+                     WhileBusy(absl::Seconds(1), [&] { return client.History(request); }));
     if (!page.changes().empty()) return page.changes(0).mod_revision();
     if (page.next().empty()) return 0;
     request.set_page(page.next());
@@ -284,7 +275,7 @@ class Waiter {
       return ReadPrefix(*command_.client, plan_.prefix(), std::nullopt,
                         [&](const auto& datum) { return changed.contains(datum.key()); });
     };
-    ASSIGN_OR_RETURN(const KeysAtMoment now, AfterPolls(read));
+    ASSIGN_OR_RETURN(const KeysAtMoment now, WhileBusy(absl::Seconds(1), read));
     std::vector<std::string> deleted = plan_.Keys(Plan::kDeleted);
     std::ranges::sort(deleted);
     std::erase_if(keys, [&](const std::string& key) {
@@ -299,7 +290,8 @@ class Waiter {
 
   std::string Undo(int64_t written) {
     const std::string message = store::MessageOfUndo(written);
-    const auto undone = AfterPolls([&] { return plan_.Undo(*command_.client, written, message); });
+    const auto undone =
+        WhileBusy(absl::Seconds(1), [&] { return plan_.Undo(*command_.client, written, message); });
     if (!undone.ok()) return absl::StrCat("The rollback has failed: ", undone.status().message());
     return AnnounceUndo(command_, *undone, [&] { return Await(*undone); });
   }
@@ -324,7 +316,8 @@ int WriteAndWait(const Command& command, Plan* plan, const std::string& message,
 absl::Status AwaitProposal(const Command& command, datum::policy::Proposal proposal) {
   const PrefixArguments& wanted = command.arguments.keys;
   // A review can take days, and the cluster rolls back without us.
-  if (proposal.revision() == 0 ? !wanted.wait : !wanted.waits()) return absl::OkStatus();
+  const bool is_in_review = proposal.revision() == 0 && !proposal.rollout().has_begun();
+  if (is_in_review ? !wanted.wait : !wanted.waits()) return absl::OkStatus();
   if (proposal.revision() == 0) {
     ASSIGN_OR_RETURN(proposal, FollowProposal(command, proposal));
     ProgressOutput(command) << "Written as revision " << proposal.revision() << "\n" << std::flush;

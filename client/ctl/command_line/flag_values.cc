@@ -84,7 +84,8 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
       continue;
     }
     const std::string name = flag->get_name();
-    has_plan |= name == "--message" || name == "--propose" || name == "--bypass";
+    has_plan |=
+        name == "--message" || name == "--propose" || name == "--rollout" || name == "--bypass";
     const size_t equals = word->find('=');
     std::string value = equals == std::string::npos ? "true" : word->substr(equals + 1);
     const bool takes_value = flag->get_items_expected_min() > 0;
@@ -113,11 +114,11 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
   }
   paired.words.insert(paired.words.end(), word, line.end());
   for (const auto& [name, value] : global) paired.global_flags.insert(name);
+  paired.connection_flags = ConnectionFlags(global);
   // Only Datum's own commands have this flag.
   if (FindFlag(command, "--yes") == nullptr && !has_plan) return paired;
   if (!paired.spaced_flag.empty()) return PairFlagsWithValues(app, line, /*allows_space=*/false);
   if (!slip.ok()) return slip;
-  paired.connection_flags = ConnectionFlags(global);
   return paired;
 }
 

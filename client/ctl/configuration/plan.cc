@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "client/ctl/applications/applications.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/json.h"
 #include "client/ctl/review/policies.h"
@@ -185,8 +186,10 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   start.set_needs_review(wanted.propose);
   if (wanted.rolls_out() || wanted.waits())
     RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
-  const auto response = wanted.rolls_out() ? command.client->RolloutStart(start)
-                                           : command.client->Propose(start.proposal());
+  const auto response = WhileBusy(absl::Seconds(1), [&] {
+    return wanted.rolls_out() ? command.client->RolloutStart(start)
+                              : command.client->Propose(start.proposal());
+  });
   if (!wanted.propose && IsInDoubt(response.status()))
     return absl::UnavailableError(
         absl::StrCat(response.status().message(),
@@ -248,7 +251,8 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   if (revision != 0) {
     const std::string scope = prefix().empty() ? CommonFolder(Keys(kChanged)) : prefix();
     std::vector<std::string> flags = {"--undo", absl::StrCat(revision)};
-    if (!wanted.bypass_reason.empty()) flags.emplace_back("--propose");
+    if (!wanted.bypass_reason.empty() || wanted.rolls_out())
+      AddFlagsOfPolicies(command, request_, &flags);
     PrintUndo(command.arguments, "rollback", scope, flags);
   }
   return revision;

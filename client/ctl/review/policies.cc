@@ -298,6 +298,18 @@ void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
 
 }  // namespace
 
+void AddFlagsOfPolicies(const Command& command, const datum::config::ApplyRequest& plan,
+                        std::vector<std::string>* flags) {
+  datum::policy::CheckRequest request;
+  *request.mutable_plan() = plan;
+  const auto needs = command.client->PolicyCheck(request).value_or(datum::policy::CheckResponse());
+  if (needs.approvals_needed() == 0 && !needs.rollout().stages().empty()) {
+    flags->insert(flags->end(), {"--rollout", absl::StrJoin(needs.rollout().stages(), ",")});
+  } else if (!plan.bypass_reason().empty()) {
+    flags->emplace_back("--propose");
+  }
+}
+
 absl::Status AskPolicies(const Command& command, const datum::config::ApplyRequest& plan) {
   datum::policy::CheckRequest request;
   *request.mutable_plan() = plan;

@@ -6,6 +6,9 @@
 
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "client/ctl/command.h"
 
@@ -14,5 +17,9 @@ namespace client {
 // The error with which the policies would refuse the plan. It names each bad value on a line of its
 // own. A server without policies refuses nothing.
 absl::Status AskPolicies(const Command& command, const datum::config::ApplyRequest& plan);
+
+// Adds the flags with which a later change of the plan's keys passes their policies.
+void AddFlagsOfPolicies(const Command& command, const datum::config::ApplyRequest& plan,
+                        std::vector<std::string>* flags);
 
 }  // namespace client

@@ -74,6 +74,17 @@ func (r *rig) rollOut(value, stages string, flags ...string) *program {
 	return start(r, r.command(append([]string{"apply", folder(r, files{"a": value}), "--prefix=/p", "--rollout=" + stages}, flags...)...))
 }
 
+// becomeRootBesideAnn turns authentication on, and returns a user with this right on /p/.
+func (r *rig) becomeRootBesideAnn(right string) *rig {
+	for _, line := range []string{"user add root:root", "user grant-role root root", "user add ann:ann", "role add ann", "user grant-role ann ann",
+		"role grant-permission ann " + right + " /p/ --prefix", "auth enable"} {
+		r.ctl(strings.Fields(line)...)
+	}
+	ann := *r
+	r.flags, ann.flags = []string{"--user=root:root"}, []string{"--user=ann:ann"}
+	return &ann
+}
+
 func (p *program) ends(code int, text string) {
 	p.Helper()
 	p.await(text)
@@ -223,12 +234,7 @@ func TestPoliciesAskForStagesAndLetTheUndoPass(t *testing.T) {
 	t.Parallel()
 	audit := t.TempDir() + "/audit"
 	r := newRig(t, 1, "--audit-log="+audit)
-	for _, line := range []string{"user add root:root", "user grant-role root root", "user add ann:ann", "role add ann", "user grant-role ann ann",
-		"role grant-permission ann readwrite /p/ --prefix", "auth enable"} {
-		r.ctl(strings.Fields(line)...)
-	}
-	ann := *r
-	r.flags, ann.flags = []string{"--user=root:root"}, []string{"--user=ann:ann"}
+	ann := r.becomeRootBesideAnn("readwrite")
 	f := newSynced(r, 2)
 
 	r.ctl("policy", "set", "/p/", "--approvals=1", "--schema", folder(t, files{"s": "not: {const: old}"})+"/s")
@@ -384,12 +390,7 @@ func TestProgramsUnderSyncNeedNoNamesAndMaySkipAKnownRevision(t *testing.T) {
 func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
-	for _, line := range []string{"user add root:root", "user grant-role root root", "user add ann:ann", "role add ann", "user grant-role ann ann",
-		"role grant-permission ann read /p/ --prefix", "auth enable"} {
-		r.ctl(strings.Fields(line)...)
-	}
-	ann := *r
-	r.flags, ann.flags = []string{"--user=root:root"}, []string{"--user=ann:ann"}
+	ann := r.becomeRootBesideAnn("read")
 	f := newSynced(r, 1)
 	start(t, f.command("sync", t.TempDir(), "--prefix=/p", "--check", `while grep new "$DATUM_DIR/a"; do sleep 1; done`, "--exec-timeout=2m"))
 	f.awaitTriers("/p/", 2)
@@ -436,8 +437,42 @@ func TestSyncRepeatsAReloadWithoutACluster(t *testing.T) {
 	f.killAll()
 	shell(t, f.homes[0], "touch busy")
 	command := exec.Command(os.Getenv("DATUMCTL"), "sync", "live", "--prefix=/p", "--endpoints="+f.Member(0).Endpoint(),
-		"--reload", "! rm busy && echo $(cat live/a) >>loaded")
+		"--reload", "echo >>busy; [ $(wc -l <busy) -gt 3 ] && echo $(cat live/a) >>loaded")
 	command.Dir = f.homes[0]
+	began := time.Now()
 	start(t, command)
 	f.allHave("old")
+	if took := time.Since(began); took < (2+4+8)*time.Second {
+		t.Fatalf("three pauses took only %v", took)
+	}
+}
+
+func TestARolloutFitsALimitOfRequests(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	ann := r.becomeRootBesideAnn("readwrite")
+	newSynced(r, 1)
+	r.ctl("limit", "set", "ann", "--user=ann", "--requests=5")
+	ann.rollOut("new", "1", "--bake=1ms").ends(0, "Written")
+}
+
+func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	ann := r.becomeRootBesideAnn("readwrite")
+	newSynced(r, 1)
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep odd "$DATUM_DIR/a"`))
+	r.awaitTriers("/p/", 2)
+	ann.rollOut("odd", "zone=0", "--bake=1ms", "--propose").ends(0, "Proposal 1 is open")
+	r.has(r.says(1, "proposal", "approve", "1", "--rollback-on-refusal"), "It was rolled back")
+}
+
+func TestThePrintedUndoHasTheStagesOfThePolicy(t *testing.T) {
+	t.Parallel()
+	f := newSynced(newRig(t, 1), 1)
+	f.ctl("policy", "set", "/p/", "--rollout=1", "--bake=1ms")
+	for _, flag := range []string{"--rollout=1", "--bypass=outage"} {
+		f.undo(f.says(0, "put", "/p/a", "new", flag))
+		f.holds("/p/", files{"a": "old"})
+	}
 }
