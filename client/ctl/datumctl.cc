@@ -111,7 +111,7 @@ class PlainVerbs {
   Exit Delete() {
     const auto request = RequestOf(arguments_.del);
     if (!request.ok()) return Fail(request.status(), kBadUsage);
-    if (arguments_.keys.makes_proposal()) return DeleteByPlan(command_, *request);
+    if (arguments_.keys.propose) return DeleteByPlan(command_, *request);
     if (arguments_.del.has_range_end && !arguments_.del.range) {
       std::cerr << "Warning: the keys from " << GoQuoted(arguments_.del.key) << " up to "
                 << GoQuoted(arguments_.del.range_end)

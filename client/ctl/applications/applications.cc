@@ -2,7 +2,6 @@
 
 #include "client/ctl/applications/applications.h"
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
@@ -68,12 +67,6 @@ std::string ReasonIn(const datum::applications::Application& application,
 
 std::string CountOfApplications(int count) {
   return absl::StrCat(count, count == 1 ? " application" : " applications");
-}
-
-bool IsBusy(const absl::Status& status) {
-  // All of them have one code.
-  return absl::IsResourceExhausted(status) && (absl::StrContains(status.message(), " requests") ||
-                                               absl::StrContains(status.message(), "try again"));
 }
 
 bool MayPass(const absl::Status& status) {

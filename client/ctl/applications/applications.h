@@ -24,15 +24,12 @@ std::string CountOfApplications(int count);
 // True for the errors after which a poll goes on.
 bool MayPass(const absl::Status& status);
 
-// True for too many requests or answers at a time. False for a full store, and for too many keys.
-bool IsBusy(const absl::Status& status);
-
-// Repeats a call for 5 s while IsBusy. Earlier calls of the same command, or the polls of another
-// one, may have used up a limit of requests. A `call` with several requests needs a second's pause.
+// Repeats a call for 5 s while a limit refuses it. Earlier calls of the command, or the polls of
+// another one, may have used up a limit of requests. A `call` with several needs a second's pause.
 auto WhileBusy(absl::Duration pause, const auto& call) {
   for (absl::Duration left = absl::Seconds(5);; left -= pause) {
     auto result = call();
-    if (left < pause || !IsBusy(result.status())) return result;
+    if (left < pause || !absl::IsResourceExhausted(result.status())) return result;
     absl::SleepFor(pause);
   }
 }

@@ -78,9 +78,13 @@ absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& 
       return absl::AbortedError(
           absl::StrCat("cannot follow ", name, ": ", shown.status().message()));
     if (!shown.ok()) {
-      if (!absl::IsResourceExhausted(shown.status()) && std::exchange(told, "-") != "-")
+      if (absl::IsResourceExhausted(shown.status())) {
+        // The same user may need the next request for an abort.
+        absl::SleepFor(absl::Seconds(1));
+      } else if (std::exchange(told, "-") != "-") {
         std::cerr << "Warning: " << base::Printable(std::string(shown.status().message()))
                   << ". Still waiting\n";
+      }
       continue;
     }
     const Proposal& now = shown->proposal();

@@ -186,10 +186,9 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   start.set_needs_review(wanted.propose);
   if (wanted.rolls_out() || wanted.waits())
     RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
-  const auto response = WhileBusy(absl::Seconds(1), [&] {
-    return wanted.rolls_out() ? command.client->RolloutStart(start)
-                              : command.client->Propose(start.proposal());
-  });
+  const auto begin = [&] { return command.client->RolloutStart(start); };
+  const auto response = wanted.rolls_out() ? WhileBusy(absl::Seconds(1), begin)
+                                           : command.client->Propose(start.proposal());
   if (!wanted.propose && IsInDoubt(response.status()))
     return absl::UnavailableError(
         absl::StrCat(response.status().message(),

@@ -18,6 +18,7 @@
 #include "base/status.h"
 #include "base/values/bundle.h"
 #include "base/values/schema.h"
+#include "client/ctl/applications/applications.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
@@ -302,7 +303,8 @@ void AddFlagsOfPolicies(const Command& command, const datum::config::ApplyReques
                         std::vector<std::string>* flags) {
   datum::policy::CheckRequest request;
   *request.mutable_plan() = plan;
-  const auto needs = command.client->PolicyCheck(request).value_or(datum::policy::CheckResponse());
+  const auto ask = [&] { return command.client->PolicyCheck(request); };
+  const auto needs = WhileBusy(absl::Seconds(1), ask).value_or(datum::policy::CheckResponse());
   if (needs.approvals_needed() == 0 && !needs.rollout().stages().empty()) {
     flags->insert(flags->end(), {"--rollout", absl::StrJoin(needs.rollout().stages(), ",")});
   } else if (!plan.bypass_reason().empty()) {

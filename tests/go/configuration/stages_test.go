@@ -452,8 +452,15 @@ func TestARolloutFitsALimitOfRequests(t *testing.T) {
 	r := newRig(t, 1)
 	ann := r.becomeRootBesideAnn("readwrite")
 	newSynced(r, 1)
+	r.ctl("policy", "set", "/p/", "--rollout=1", "--bake=1ms")
 	r.ctl("limit", "set", "ann", "--user=ann", "--requests=5")
-	ann.rollOut("new", "1", "--bake=1ms").ends(0, "Written")
+	ann.rollOut("new", "1", "--bake=1ms").ends(0, "--undo 3 --rollout 1\n")
+	author := ann.rollOut("newer", "1", "--bake=1h")
+	author.await("bakes")
+	r.ctl("limit", "set", "ann", "--user=ann", "--requests=1")
+	ann.ctl("rollout", "show", "2")
+	ann.ctl("rollout", "abort", "2")
+	author.ends(1, "is aborted by ann")
 }
 
 func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
@@ -465,6 +472,11 @@ func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
 	r.awaitTriers("/p/", 2)
 	ann.rollOut("odd", "zone=0", "--bake=1ms", "--propose").ends(0, "Proposal 1 is open")
 	r.has(r.says(1, "proposal", "approve", "1", "--rollback-on-refusal"), "It was rolled back")
+}
+
+func TestAStageAfterASpaceDeletesNoRangeWithoutAWarning(t *testing.T) {
+	t.Parallel()
+	start(t, newRig(t, 1).command("del", "/p/a", "--rollout", "1", "zone=a")).await(`up to "zone=a" will be deleted`)
 }
 
 func TestThePrintedUndoHasTheStagesOfThePolicy(t *testing.T) {
