@@ -34,9 +34,8 @@ class Stage:
 DEBIAN_13 = 'tests/release/debian_13.sh "$WORK/debian-13"'
 
 STAGES = [
-    Stage("tests", "all tests, three times in a row, without cached results",
-          "for _ in 1 2 3; do ./bazelw test --nocache_test_results //...; done",
-          EVERYTHING, minutes_max=240),
+    *(Stage(f"tests-{run}", "all tests, without cached results",
+            "./bazelw test --nocache_test_results //...", EVERYTHING) for run in (1, 2, 3)),
     Stage("long", "all tests with more seeds, rounds and variants, and clang-tidy on all new files",
           "./bazelw test --test_env=DATUM_LONG=1 --test_env=DATUM_TIDY_ALL=1 //...", EVERYTHING,
           minutes_max=180),
