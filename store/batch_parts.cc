@@ -138,6 +138,7 @@ absl::Status BatchParts::Recall(int64_t revision_before, OnWrites on_writes) con
       piece.Put(Family::kDatum, change.key, DatumBytesOf(change, bytes));
     } else {
       piece.Delete(Family::kDatum, change.key);
+      piece.Put(Family::kDeleted, change.key, piece.Copy(changes->key()));
     }
     if (piece.bytes() < kPieceBytes) continue;
     on_writes(piece.operations());

@@ -41,7 +41,7 @@ class BatchParts {
   absl::Status Write(std::span<const WriteOperation> part, const Reader& before);
   // After the last part. Adds the writes that must go with the new position.
   void End(PendingWrites* pending);
-  // Reads back what the parts have written to `lease` and `datum`, a megabyte at a time.
+  // Reads back what the parts have written to `lease`, `datum` and `deleted`, in pieces.
   absl::Status Recall(int64_t revision_before, OnWrites on_writes) const;
 
  private:

@@ -108,7 +108,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   void set_observer(ChangeObserver* observer) { observer_ = observer; }
   // Called on the apply thread with the writes of each batch, after they can be read and before
   // clients get their responses. Must not block. A batch in parts causes several calls, with its
-  // writes to `lease` and `datum`.
+  // writes to `lease` and `datum`, and its puts into `deleted`.
   using OnCommit = std::function<void(std::span<const WriteOperation>, const AppliedRecord&)>;
   void set_on_commit(OnCommit on_commit) { on_commit_ = std::move(on_commit); }
   // Returns how many more bytes of responses the server can hold. Beyond that, a write is applied,

@@ -29,6 +29,19 @@ bool IsSilent(const ApplicationTable::Entry& entry, base::TimePoint now) {
   return now - entry.heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX});
 }
 
+// Visits the values of those keys of the map with which `key` begins.
+void ForEachPrefixOf(auto& by_prefix, std::string_view key, const auto& visit) {
+  for (auto place = by_prefix.upper_bound(key); place != by_prefix.begin();) {
+    const std::string& prefix = (--place)->first;
+    const auto common_end = std::ranges::mismatch(key, prefix).in1;
+    if (key.starts_with(prefix)) {
+      visit(place->second);
+    } else {
+      place = by_prefix.upper_bound(std::string_view(key.begin(), common_end));
+    }
+  }
+}
+
 }  // namespace
 
 bool Concerns(const ListRequest& request, std::string_view prefix) {
@@ -70,7 +83,7 @@ void ApplicationTable::Set(const Owner& owner, Entry entry) {
   const auto [place, is_new] = entries_.insert_or_assign(owner, shared);
   if (!is_new) return;
   for (const std::string& prefix : shared->application.report().prefixes()) {
-    by_prefix_[prefix].insert(&place->second);
+    by_prefix_[prefix].entries.insert(&place->second);
   }
 }
 
@@ -79,7 +92,7 @@ void ApplicationTable::Remove(const Owner& owner, int64_t revision) {
   const auto place = entries_.find(owner);
   if (place == entries_.end()) return;
   for (const std::string& prefix : place->second->application.report().prefixes()) {
-    auto& followers = by_prefix_[prefix];
+    auto& followers = by_prefix_[prefix].entries;
     followers.erase(&place->second);
     if (followers.empty()) by_prefix_.erase(prefix);
   }
@@ -93,6 +106,46 @@ void ApplicationTable::Remove(const Owner& owner, int64_t revision) {
 auto ApplicationTable::All() const -> std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> {
   const std::lock_guard lock(mutex_);
   return {entries_.begin(), entries_.end()};
+}
+
+void ApplicationTable::OnCommit(std::span<const store::WriteOperation> batch) {
+  for (const store::WriteOperation& write : batch) {
+    if (write.family != store::Family::kDeleted || write.is_delete) continue;
+    const int64_t revision = store::DecodeRevision(write.value.data()).main;
+    const std::lock_guard lock(mutex_);
+    ForEachPrefixOf(by_prefix_, write.key, [&](Followed& one) { one.deleted_at = revision; });
+  }
+}
+
+std::optional<int64_t> ApplicationTable::UpdateChangeOf(const std::string& prefix,
+                                                        const LookUp& look_up) {
+  std::unique_lock lock(mutex_);
+  auto place = by_prefix_.find(prefix);
+  LastChange known = place == by_prefix_.end() ? LastChange() : place->second.looked_up;
+  lock.unlock();
+  if (!look_up(prefix, &known)) return std::nullopt;
+  lock.lock();
+  place = by_prefix_.find(prefix);
+  if (place == by_prefix_.end()) return known.revision;
+  place->second.looked_up = known;
+  return place->second.changed_at();
+}
+
+std::optional<int64_t> ApplicationTable::CompactedChangeOf(const ListRequest& request,
+                                                           const ReportRequest& report) const {
+  const int64_t compacted = request.compact_revision();
+  if (compacted <= 0 || report.accepted_revision() >= compacted) return 0;
+  int64_t changed_at = 0;
+  const std::lock_guard lock(mutex_);
+  for (const std::string& prefix : report.prefixes()) {
+    if (!Concerns(request, prefix)) continue;
+    const auto place = by_prefix_.find(prefix);
+    // This member may be behind, or may have skipped the change with a snapshot.
+    if (place == by_prefix_.end() || place->second.looked_up.seen_at < compacted)
+      return std::nullopt;
+    changed_at = std::max(changed_at, place->second.changed_at());
+  }
+  return std::min(changed_at, compacted);
 }
 
 void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint now,
@@ -115,19 +168,15 @@ void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint 
 std::vector<std::shared_ptr<const ApplicationTable::Entry>> ApplicationTable::Find(
     const ListRequest& request) const {
   std::vector<std::shared_ptr<const Entry>> found;
-  const auto add = [&](const auto& place) {
-    for (const auto* entry : place->second) found.push_back(*entry);
+  const auto add = [&](const Followed& followed) {
+    for (const auto* entry : followed.entries) found.push_back(*entry);
   };
   const std::string_view key = request.key();
-  const size_t longest = std::min<size_t>(key.size(), ReportRequest::PREFIX_BYTES_MAX);
   const std::lock_guard lock(mutex_);
-  for (size_t length = 0; length <= longest; ++length) {
-    const auto place = by_prefix_.find(key.substr(0, length));
-    if (place != by_prefix_.end()) add(place);
-  }
+  ForEachPrefixOf(by_prefix_, key, add);
   for (auto place = by_prefix_.upper_bound(key);
        place != by_prefix_.end() && Concerns(request, place->first); ++place) {
-    add(place);
+    add(place->second);
   }
   return found;
 }
@@ -154,12 +203,15 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
     }
     const bool has_accepted =
         request.revision() > 0 && report.accepted_revision() >= request.revision();
-    if (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0 ||
-        report.refused_revision() >= request.revision()) {
+    const std::optional<int64_t> compacted_change = CompactedChangeOf(request, report);
+    if (compacted_change.has_value() &&
+        (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0 ||
+         report.refused_revision() >= request.revision())) {
       bytes += entry->application.ByteSizeLong();
       if (bytes <= kListedBytesMax) {
         auto* const listed = list.add_applications();
         *listed = entry->application;
+        listed->set_compacted_change(*compacted_change);
         // A member of 0.3 would pass the names on to any caller.
         if (!request.guards_restarts()) HideRestartNames(listed->mutable_report());
         continue;
@@ -176,8 +228,7 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   return list;
 }
 
-ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
-                                                 base::TimePoint now) const {
+ApplicationTable::Counts ApplicationTable::Count(const LookUp& look_up, base::TimePoint now) {
   Counts counts = {
       {"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}, {"unknown", 0}};
   std::map<std::string, std::optional<int64_t>> changed_at;
@@ -185,16 +236,16 @@ ApplicationTable::Counts ApplicationTable::Count(const LastChange& last_change,
     if (IsSilent(*entry, now)) continue;
     const ReportRequest& report = entry->application.report();
     bool is_unknown = false;
-    const auto is_ahead = [&](const std::string& prefix) {
+    bool lags = report.accepted_revision() == 0;
+    for (const std::string& prefix : report.prefixes()) {
       const auto [known, is_new] = changed_at.try_emplace(prefix);
-      if (is_new) known->second = last_change(prefix);
+      if (is_new) known->second = UpdateChangeOf(prefix, look_up);
       is_unknown |= !known->second.has_value();
-      return known->second > report.accepted_revision();
-    };
+      lags |= known->second > report.accepted_revision();
+    }
     if (report.refused_revision() != 0) {
       ++counts["refusing"];
-    } else if (report.accepted_revision() == 0 ||
-               std::ranges::any_of(report.prefixes(), is_ahead)) {
+    } else if (lags) {
       ++counts["lagging"];
     } else if (is_unknown) {
       ++counts["unknown"];

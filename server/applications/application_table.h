@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// application_table.h: the last report of each application that is connected to this member.
+// application_table.h: the last report of each application that is connected to this member, and
+// the last change of each prefix that they follow.
 //
 // Threads: any.
 
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -13,6 +15,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +23,9 @@
 #include "base/time.h"
 #include "proto/applications.pb.h"
 #include "rpc/handler.h"
+#include "server/applications/last_change.h"
 #include "store/auth/auth_view.h"
+#include "store/engine/engine.h"
 
 namespace server {
 
@@ -41,8 +46,8 @@ class ApplicationTable {
  public:
   // By what the application uses: current, lagging, needs_restart, refusing or unknown.
   using Counts = std::map<std::string, int64_t>;
-  // The revision of the last change of a prefix, or nothing if that is not known.
-  using LastChange = std::function<std::optional<int64_t>(const std::string& prefix)>;
+  // Brings the last change of a prefix up to date. Returns false if it cannot.
+  using LookUp = std::function<bool(const std::string& prefix, LastChange* known)>;
 
   struct Entry {
     datum::applications::Application application;
@@ -58,20 +63,34 @@ class ApplicationTable {
   // `revision` is that of the store.
   void Remove(const Owner& owner, int64_t revision = 0);
   std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
+  // Notes the deletes, because a compaction may drop them before the next Count.
+  void OnCommit(std::span<const store::WriteOperation> batch);
 
   // Leaves out those who are silent, or have lost the right to read their keys.
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
                                                const store::AuthView& rights,
                                                base::TimePoint now) const;
   // Leaves out those who are silent. It asks once for each prefix.
-  Counts Count(const LastChange& last_change, base::TimePoint now) const;
+  Counts Count(const LookUp& look_up, base::TimePoint now);
 
  private:
   struct Departure {
     std::shared_ptr<const Entry> entry;
     int64_t left_at = 0;
   };
+  struct Followed {
+    // Points to the values of entries_.
+    std::set<const std::shared_ptr<const Entry>*> entries;
+    LastChange looked_up;
+    int64_t deleted_at = 0;
 
+    int64_t changed_at() const { return std::max(looked_up.revision, deleted_at); }
+  };
+
+  // Both return nothing if the revision is not known.
+  std::optional<int64_t> UpdateChangeOf(const std::string& prefix, const LookUp& look_up);
+  std::optional<int64_t> CompactedChangeOf(const datum::applications::ListRequest& request,
+                                           const datum::applications::ReportRequest& report) const;
   void ListDeparted(const datum::applications::ListRequest& request, base::TimePoint now,
                     datum::applications::MemberApplications* list) const;
   std::vector<std::shared_ptr<const Entry>> Find(
@@ -80,8 +99,7 @@ class ApplicationTable {
   mutable std::mutex mutex_;
   // Entries never change, so a listing copies only pointers while event loops wait for the lock.
   std::map<Owner, std::shared_ptr<const Entry>> entries_;
-  // Points to the values of entries_.
-  std::map<std::string, std::set<const std::shared_ptr<const Entry>*>, std::less<>> by_prefix_;
+  std::map<std::string, Followed, std::less<>> by_prefix_;
   // The newest is the last.
   std::deque<Departure> departed_;
   size_t departed_bytes_ = 0;

@@ -2,7 +2,6 @@
 
 #include "server/applications/applications_report.h"
 
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -188,16 +187,13 @@ base::Duration ApplicationsReport::Recount() {
   const base::TimePoint began = gate_->Now();
   // A stop of the server waits for this function.
   const auto is_late = [&] { return gate_->Now() - began > kCountTimeMax; };
-  auto earlier = std::exchange(last_changes_, {});
-  const auto last_change = [&](const std::string& prefix) -> std::optional<int64_t> {
-    LastChange& known = last_changes_[prefix] = earlier[prefix];
+  const auto look_up = [&](const std::string& prefix, LastChange* known) {
     const auto read = [&](const std::shared_ptr<const store::View>& view) {
-      return UpdateLastChange(*view, prefix, is_late, &known);
+      return UpdateLastChange(*view, prefix, is_late, known);
     };
-    if (is_late() || !state_->WithView(read).ok()) return std::nullopt;
-    return known.revision;
+    return !is_late() && state_->WithView(read).ok();
   };
-  ApplicationTable::Counts counts = table_->Count(last_change, began);
+  ApplicationTable::Counts counts = table_->Count(look_up, began);
   const auto members = state_->membership().members;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, member] : members) members_seen_at_[id] = began;

@@ -16,7 +16,6 @@
 #include "proto/applications.pb.h"
 #include "rpc/handler.h"
 #include "server/applications/application_table.h"
-#include "server/applications/last_change.h"
 #include "server/applications/trials.h"
 #include "server/console/reports/survey.h"
 #include "server/methods/method_registry.h"
@@ -58,6 +57,8 @@ class ApplicationsReport {
   // Counts the applications again, and returns the pause until the next call. It reads the disk.
   base::Duration Recount();
   ApplicationTable::Counts counts() const;
+  // On the apply thread.
+  void OnCommit(std::span<const store::WriteOperation> batch) { table_->OnCommit(batch); }
   Trials& trials() { return trials_; }
 
   // The two halves of a survey with a ListRequest. Neither hides anything.
@@ -75,8 +76,6 @@ class ApplicationsReport {
   const std::shared_ptr<ApplicationTable> table_ = std::make_shared<ApplicationTable>();
   Trials trials_;
   Survey survey_;
-  // Only for Recount.
-  std::map<std::string, LastChange> last_changes_;
   mutable std::mutex mutex_;
   // Guarded by mutex_.
   ApplicationTable::Counts counts_;

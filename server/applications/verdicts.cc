@@ -54,7 +54,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
 
 void Verdicts::Judge(const Application& application) {
   const datum::applications::ReportRequest& report = application.report();
-  const int64_t needed = NeededBy(report);
+  const int64_t needed = std::max(NeededBy(report), application.compacted_change());
   if (needed == 0) return;
   Verdict& verdict = by_id_[report.id()];
   const bool has_accepted = report.accepted_revision() >= needed;

@@ -85,7 +85,8 @@ ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, Services
     applications_.trials().Wake();
     conductor_.Wake();
   };
-  const auto on_commit = [wake](std::span<const store::WriteOperation> batch) {
+  const auto on_commit = [this, wake](std::span<const store::WriteOperation> batch) {
+    applications_.OnCommit(batch);
     const auto is_of_policy = [](const store::WriteOperation& write) {
       return write.family == store::Family::kApplied &&
              write.key.starts_with(store::kPolicyRecords);

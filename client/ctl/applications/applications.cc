@@ -75,12 +75,14 @@ bool MayPass(const absl::Status& status) {
 
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,
-                                                                   int64_t revision) {
+                                                                   int64_t revision,
+                                                                   int64_t compact_revision) {
   const etcdserverpb::RangeRequest range = PrefixOf(prefix);
   datum::applications::ListRequest request;
   request.set_key(range.key());
   request.set_range_end(range.range_end());
   request.set_revision(revision);
+  request.set_compact_revision(compact_revision);
   auto listing = client.Applications(request);
   if (!absl::IsUnimplemented(listing.status())) return listing;
   return absl::FailedPreconditionError(

@@ -34,9 +34,10 @@ auto WhileBusy(absl::Duration pause, const auto& call) {
   }
 }
 
-// `revision` is that of a ListRequest. Errors: as in client/client.h.
+// The revisions are those of a ListRequest. Errors: as in client/client.h.
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,
-                                                                   int64_t revision = 0);
+                                                                   int64_t revision = 0,
+                                                                   int64_t compact_revision = 0);
 
 }  // namespace client

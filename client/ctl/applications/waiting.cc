@@ -140,8 +140,9 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-// 0 if the history has none.
-absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
+// The last change, if the history has one.
+absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
+                                                            const std::string& prefix, int64_t at) {
   datum::config::HistoryRequest request;
   request.set_key(PrefixOf(prefix).key());
   request.set_range_end(PrefixOf(prefix).range_end());
@@ -150,8 +151,7 @@ absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& pr
   while (true) {
     ASSIGN_OR_RETURN(const auto page,
                      WhileBusy(absl::Seconds(1), [&] { return client.History(request); }));
-    if (!page.changes().empty()) return page.changes(0).mod_revision();
-    if (page.next().empty()) return 0;
+    if (!page.changes().empty() || page.next().empty()) return page;
     request.set_page(page.next());
   }
 }
@@ -214,10 +214,13 @@ class Waiter {
     if (!deletes) return absl::OkStatus();
     // No key is left of a delete, so the applications must have the last change of their prefixes.
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing_)) {
-      ASSIGN_OR_RETURN(const int64_t revision,
+      ASSIGN_OR_RETURN(const auto last,
                        LastChangeOf(*command_.client, prefix, plan_.present().revision));
-      // After a compaction, only a refusal tells of the delete.
-      earlier_.emplace_back(prefix, std::max<int64_t>(revision, had_keys ? 1 : 0));
+      // Members of 0.3 remember no compacted delete. There, only a refusal tells of it.
+      earlier_.emplace_back(prefix, !last.changes().empty() ? last.changes(0).mod_revision()
+                                    : had_keys              ? 1
+                                                            : 0);
+      compacted_ = std::max(compacted_, last.compact_revision());
     }
     return absl::OkStatus();
   }
@@ -226,7 +229,8 @@ class Waiter {
     Verdicts::Keys keys = earlier_;
     for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
     Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
-    verdicts.Take(listing_, clock_.Now());
+    // That listing lacks the compacted changes.
+    if (compacted_ == 0) verdicts.Take(listing_, clock_.Now());
     return verdicts;
   }
 
@@ -257,7 +261,7 @@ class Waiter {
     const int64_t revision = verdicts.Result().revision();
     absl::Status polled;
     const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
-      const auto listing = ListApplications(*command_.client, plan_.prefix(), revision);
+      const auto listing = ListApplications(*command_.client, plan_.prefix(), revision, compacted_);
       polled = listing.status();
       return listing.ok() ? verdicts.Take(*listing, clock_.Now()) : !MayPass(polled);
     });
@@ -302,8 +306,9 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  // Empty unless there is nothing to write.
+  // Both are only set if there is nothing to write.
   Verdicts::Keys earlier_;
+  int64_t compacted_ = 0;
 };
 
 }  // namespace

@@ -435,6 +435,9 @@ type ListRequest struct {
 	// or those who have stopped or failed a trial.
 	ConnectedAt     int64 `protobuf:"varint,5,opt,name=connected_at,json=connectedAt,proto3" json:"connected_at,omitempty"`
 	WithEndedTrials bool  `protobuf:"varint,6,opt,name=with_ended_trials,json=withEndedTrials,proto3" json:"with_ended_trials,omitempty"`
+	// The revision of the last compaction, if the caller wants `compacted_change`. Those of whom a
+	// member cannot tell that yet are left out.
+	CompactRevision int64 `protobuf:"varint,7,opt,name=compact_revision,json=compactRevision,proto3" json:"compact_revision,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -511,6 +514,13 @@ func (x *ListRequest) GetWithEndedTrials() bool {
 	return false
 }
 
+func (x *ListRequest) GetCompactRevision() int64 {
+	if x != nil {
+		return x.CompactRevision
+	}
+	return 0
+}
+
 type Application struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Report *ReportRequest         `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
@@ -519,9 +529,11 @@ type Application struct {
 	User   string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// It also follows keys that the caller may not read. So the report has no refusal text, only
 	// "..." for the settings that need a restart, and only the prefixes that concern the request.
-	IsPartial     bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	IsPartial bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
+	// It may lack a change that only this member remembers, unless it accepts this revision.
+	CompactedChange int64 `protobuf:"varint,5,opt,name=compacted_change,json=compactedChange,proto3" json:"compacted_change,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Application) Reset() {
@@ -580,6 +592,13 @@ func (x *Application) GetIsPartial() bool {
 		return x.IsPartial
 	}
 	return false
+}
+
+func (x *Application) GetCompactedChange() int64 {
+	if x != nil {
+		return x.CompactedChange
+	}
+	return 0
 }
 
 type MemberApplications struct {
@@ -852,20 +871,22 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x12!\n" +
 	"\fmod_revision\x18\x04 \x01(\x03R\vmodRevision\"A\n" +
 	"\x0eReportResponse\x12/\n" +
-	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xd0\x01\n" +
+	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xfb\x01\n" +
 	"\vListRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x03R\brevision\x12'\n" +
 	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\x12!\n" +
 	"\fconnected_at\x18\x05 \x01(\x03R\vconnectedAt\x12*\n" +
-	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\"\x93\x01\n" +
+	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\x12)\n" +
+	"\x10compact_revision\x18\a \x01(\x03R\x0fcompactRevision\"\xbe\x01\n" +
 	"\vApplication\x129\n" +
 	"\x06report\x18\x01 \x01(\v2!.datum.applications.ReportRequestR\x06report\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +
-	"is_partial\x18\x04 \x01(\bR\tisPartial\"\x9a\x03\n" +
+	"is_partial\x18\x04 \x01(\bR\tisPartial\x12)\n" +
+	"\x10compacted_change\x18\x05 \x01(\x03R\x0fcompactedChange\"\x9a\x03\n" +
 	"\x12MemberApplications\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12H\n" +

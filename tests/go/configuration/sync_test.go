@@ -442,6 +442,25 @@ func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
 	r.ctl("apply", folder(t, files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait")
 }
 
+// The key comes and goes faster than a member looks up the history.
+func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	r.write("/p/shop/a", "1", "/p/edge/a", "1")
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/shop", "--name=shop"))
+	edge := []*program{start(t, r.command("sync", t.TempDir(), "--prefix=/p/edge", "--name=edge"))}
+	r.awaitTriers("/p/", 2)
+	r.ctl("apply", folder(t, files{"edge/b": "1"}), "--prefix=/p", "--wait")
+	signalAll(edge, syscall.SIGSTOP)
+	r.ctl("del", "/p/edge/b")
+	r.write("/other", "")
+	r.compact()
+	again := []string{"apply", folder(t, files{"shop/a": "1", "edge/a": "1"}), "--prefix=/p", "--prune", "--wait"}
+	r.says(1, append(again, "--wait-timeout=4s")...)
+	signalAll(edge, syscall.SIGCONT)
+	r.has(r.says(0, again...), "accepted by 2 applications")
+}
+
 func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3"} {

@@ -90,11 +90,13 @@ TEST_P(BatchPartsTest, LeasesAndListenersLearnOfAllWrites) {
     std::map<Family, std::string> told;
     machine.set_on_commit([&](auto writes, const AppliedRecord& numbers) {
       EXPECT_EQ(numbers.revision, machine.revision());
-      for (const WriteOperation& write : writes)
-        told[write.family].append(write.key).append(write.value);
+      for (const WriteOperation& write : writes) {
+        if (write.family != Family::kDeleted || !write.is_delete)
+          told[write.family].append(write.key).append(write.value);
+      }
     });
     EXPECT_TRUE(TryTexts(machine, batch_).ok());
-    return told[Family::kLease] + told[Family::kDatum];
+    return told[Family::kLease] + told[Family::kDatum] + told[Family::kDeleted];
   };
   EXPECT_EQ(told_by(*machine_), told_by(*whole_));
 }

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
+#include "store/format/keys.h"
 #include "tests/unit/server/lone_member.h"
 
 namespace server {
@@ -35,13 +36,15 @@ TEST(ApplicationTableTest, CountsEachApplicationOnceAndListsThoseThatNeedARestar
   add(0, 0, "", now);
   add(6, 7, "", now);
   add(6, 7, "", {});
+  const auto both = [](const std::string& prefix, LastChange* known) {
+    known->revision = prefix == "new" ? 7 : 2;
+    return true;
+  };
   EXPECT_EQ(
-      table.Count([](const std::string& prefix) { return prefix == "new" ? 7 : 2; }, now),
+      table.Count(both, now),
       (ApplicationTable::Counts{
           {"current", 1}, {"lagging", 2}, {"needs_restart", 1}, {"refusing", 1}, {"unknown", 0}}));
-  const auto only_new = [](const std::string& prefix) {
-    return prefix == "new" ? std::optional<int64_t>(7) : std::nullopt;
-  };
+  const auto only_new = [](const std::string& prefix, LastChange*) { return prefix == "new"; };
   EXPECT_EQ(
       table.Count(only_new, now),
       (ApplicationTable::Counts{
@@ -102,6 +105,47 @@ TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
     ASSERT_EQ(listed, wanted) << second;
     // None of them has a user.
     ASSERT_EQ(table.List(request, {.enabled = true}, now).applications_size(), 0);
+  }
+}
+
+TEST(ApplicationTableTest, RemembersTheDeletesThatAScanOfAllPrefixesFinds) {
+  base::Random random(7);
+  const auto any_key = [&] {
+    std::string key(random.Below(5), 'a');
+    for (char& letter : key) letter = "ab\xff"[random.Below(3)];
+    return key;
+  };
+  ApplicationTable table;
+  std::map<std::string, int64_t> model;
+  while (model.size() < 40) model[any_key()] = 0;
+  for (const auto& [prefix, deleted_at] : model) {
+    ApplicationTable::Entry entry;
+    entry.application.mutable_report()->add_prefixes(prefix);
+    table.Set(std::make_shared<LoneStream>(), entry);
+  }
+  ListRequest request;
+  request.set_range_end(std::string(1, '\0'));
+  for (int64_t revision = 2; revision < 500; ++revision) {
+    const std::string key = any_key();
+    const std::string tombstone = store::RevisionKey({revision, 0});
+    const store::WriteOperation write{store::Family::kDeleted, false, key, tombstone};
+    table.OnCommit({&write, 1});
+    for (auto& [prefix, deleted_at] : model)
+      deleted_at = key.starts_with(prefix) ? revision : deleted_at;
+
+    request.set_compact_revision(revision);
+    // The member has not looked at that revision yet.
+    ASSERT_EQ(table.List(request, {}, {}).left_out(), model.size());
+    const auto look_up = [&](const std::string&, LastChange* known) {
+      known->seen_at = revision;
+      return true;
+    };
+    table.Count(look_up, {});
+    std::map<std::string, int64_t> listed;
+    const auto list = table.List(request, {}, {});
+    for (const auto& one : list.applications())
+      listed[one.report().prefixes(0)] = one.compacted_change();
+    ASSERT_EQ(listed, model) << revision;
   }
 }
 
