@@ -108,13 +108,20 @@ auto ApplicationTable::All() const -> std::vector<std::pair<Owner, std::shared_p
   return {entries_.begin(), entries_.end()};
 }
 
-void ApplicationTable::OnCommit(std::span<const store::WriteOperation> batch) {
+void ApplicationTable::OnCommit(std::span<const store::WriteOperation> batch, int64_t revision) {
   for (const store::WriteOperation& write : batch) {
     if (write.family != store::Family::kDeleted || write.is_delete) continue;
-    const int64_t revision = store::DecodeRevision(write.value.data()).main;
+    const int64_t deleted_at = store::DecodeRevision(write.value.data()).main;
     const std::lock_guard lock(mutex_);
-    ForEachPrefixOf(by_prefix_, write.key, [&](Followed& one) { one.deleted_at = revision; });
+    ForEachPrefixOf(by_prefix_, write.key, [&](Followed& one) { one.deleted_at = deleted_at; });
   }
+  revision_ = revision;
+}
+
+void ApplicationTable::OnInstalled(int64_t revision) {
+  const std::lock_guard lock(mutex_);
+  for (auto& [prefix, followed] : by_prefix_) followed.skipped_to = revision;
+  revision_ = revision;
 }
 
 std::optional<int64_t> ApplicationTable::UpdateChangeOf(const std::string& prefix,
@@ -127,25 +134,25 @@ std::optional<int64_t> ApplicationTable::UpdateChangeOf(const std::string& prefi
   lock.lock();
   place = by_prefix_.find(prefix);
   if (place == by_prefix_.end()) return known.revision;
-  place->second.looked_up = known;
-  return place->second.changed_at();
+  Followed& followed = place->second;
+  if (known.keys < followed.looked_up.keys)
+    followed.deleted_at = std::max(followed.deleted_at, followed.looked_up.seen_at + 1);
+  followed.looked_up = known;
+  return std::max(known.revision, followed.deleted_at);
 }
 
-std::optional<int64_t> ApplicationTable::CompactedChangeOf(const ListRequest& request,
-                                                           const ReportRequest& report) const {
-  const int64_t compacted = request.compact_revision();
-  if (compacted <= 0 || report.accepted_revision() >= compacted) return 0;
-  int64_t changed_at = 0;
+bool ApplicationTable::MayLackDelete(const ListRequest& request,
+                                     const ReportRequest& report) const {
+  if (report.accepted_revision() >= request.compact_revision()) return false;
+  if (revision_ < request.compact_revision()) return true;
   const std::lock_guard lock(mutex_);
-  for (const std::string& prefix : report.prefixes()) {
-    if (!Concerns(request, prefix)) continue;
+  return std::ranges::any_of(report.prefixes(), [&](const std::string& prefix) {
     const auto place = by_prefix_.find(prefix);
-    // This member may be behind, or may have skipped the change with a snapshot.
-    if (place == by_prefix_.end() || place->second.looked_up.seen_at < compacted)
-      return std::nullopt;
-    changed_at = std::max(changed_at, place->second.changed_at());
-  }
-  return std::min(changed_at, compacted);
+    if (place == by_prefix_.end() || !Concerns(request, prefix)) return false;
+    const Followed& followed = place->second;
+    return followed.deleted_at > report.accepted_revision() ||
+           followed.looked_up.seen_at < followed.skipped_to;
+  });
 }
 
 void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint now,
@@ -203,15 +210,13 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
     }
     const bool has_accepted =
         request.revision() > 0 && report.accepted_revision() >= request.revision();
-    const std::optional<int64_t> compacted_change = CompactedChangeOf(request, report);
-    if (compacted_change.has_value() &&
-        (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0 ||
-         report.refused_revision() >= request.revision())) {
+    if (!has_accepted || !report.needs_restart().empty() || report.tried_ms() > 0 ||
+        report.refused_revision() >= request.revision()) {
       bytes += entry->application.ByteSizeLong();
       if (bytes <= kListedBytesMax) {
         auto* const listed = list.add_applications();
         *listed = entry->application;
-        listed->set_compacted_change(*compacted_change);
+        listed->set_may_lack_delete(MayLackDelete(request, report));
         // A member of 0.3 would pass the names on to any caller.
         if (!request.guards_restarts()) HideRestartNames(listed->mutable_report());
         continue;

@@ -7,7 +7,7 @@
 
 #pragma once
 
-#include <algorithm>
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <map>
@@ -63,8 +63,9 @@ class ApplicationTable {
   // `revision` is that of the store.
   void Remove(const Owner& owner, int64_t revision = 0);
   std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
-  // Notes the deletes, because a compaction may drop them before the next Count.
-  void OnCommit(std::span<const store::WriteOperation> batch);
+  // Notes the deletes, because a compaction will drop them. `revision` is that of the store.
+  void OnCommit(std::span<const store::WriteOperation> batch, int64_t revision);
+  void OnInstalled(int64_t revision);
 
   // Leaves out those who are silent, or have lost the right to read their keys.
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
@@ -83,19 +84,21 @@ class ApplicationTable {
     std::set<const std::shared_ptr<const Entry>*> entries;
     LastChange looked_up;
     int64_t deleted_at = 0;
-
-    int64_t changed_at() const { return std::max(looked_up.revision, deleted_at); }
+    // The revision of the last snapshot. Only a look-up finds the deletes that it has skipped.
+    int64_t skipped_to = 0;
   };
 
-  // Both return nothing if the revision is not known.
+  // Returns nothing if the revision is not known.
   std::optional<int64_t> UpdateChangeOf(const std::string& prefix, const LookUp& look_up);
-  std::optional<int64_t> CompactedChangeOf(const datum::applications::ListRequest& request,
-                                           const datum::applications::ReportRequest& report) const;
+  bool MayLackDelete(const datum::applications::ListRequest& request,
+                     const datum::applications::ReportRequest& report) const;
   void ListDeparted(const datum::applications::ListRequest& request, base::TimePoint now,
                     datum::applications::MemberApplications* list) const;
   std::vector<std::shared_ptr<const Entry>> Find(
       const datum::applications::ListRequest& request) const;
 
+  // All deletes up to here are noted or skipped.
+  std::atomic<int64_t> revision_ = 0;
   mutable std::mutex mutex_;
   // Entries never change, so a listing copies only pointers while event loops wait for the lock.
   std::map<Owner, std::shared_ptr<const Entry>> entries_;

@@ -171,6 +171,7 @@ ApplicationsReport::ApplicationsReport(const Survey::Parts& parts, const Gate* g
       trials_(gate, state_, table_.get()),
       survey_(parts, "applications", "/datum.Peer/ApplicationsReport",
               std::bind_front(&ApplicationsReport::ListOwn, this)) {
+  OnInstalled();
   registry->AddStream(kReportMethod, [this](std::shared_ptr<rpc::Stream> stream) {
     return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_,
                                         [this] { trials_.Wake(); });

@@ -57,8 +57,11 @@ class ApplicationsReport {
   // Counts the applications again, and returns the pause until the next call. It reads the disk.
   base::Duration Recount();
   ApplicationTable::Counts counts() const;
-  // On the apply thread.
-  void OnCommit(std::span<const store::WriteOperation> batch) { table_->OnCommit(batch); }
+  // Both on the apply thread.
+  void OnCommit(std::span<const store::WriteOperation> batch) {
+    table_->OnCommit(batch, state_->revision());
+  }
+  void OnInstalled() { table_->OnInstalled(state_->revision()); }
   Trials& trials() { return trials_; }
 
   // The two halves of a survey with a ListRequest. Neither hides anything.

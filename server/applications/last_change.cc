@@ -35,7 +35,6 @@ absl::Status UpdateLastChange(const store::View& view, const std::string& prefix
     RETURN_IF_ERROR(view.keys().WithoutValues().Scan({prefix, end}, store::kNewest, visit));
     if (is_late()) return absl::DeadlineExceededError("the prefix has too many keys");
   }
-  if (next.keys < known->keys) next.revision = std::max(next.revision, known->seen_at + 1);
   *known = next;
   return absl::OkStatus();
 }

@@ -15,9 +15,16 @@ Verdicts::Verdicts(Keys keys, int64_t revision) : keys_(std::move(keys)), revisi
   std::ranges::sort(keys_);
 }
 
+void Verdicts::Add(Keys::value_type key) {
+  const auto place = std::ranges::lower_bound(keys_, key);
+  if (place != keys_.end() && *place == key) return;
+  keys_.insert(place, std::move(key));
+  needed_by_prefix_.clear();
+}
+
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
-  const auto lose = [&](uint64_t id) {
-    if (lost_.insert(id).second) settled_at_ = now + kTimeToMove;
+  const auto lose = [&](uint64_t id, base::TimePoint* settled_at) {
+    if (lost_.insert(id).second) *settled_at = now + kTimeToMove;
   };
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.departed()) {
@@ -30,32 +37,35 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     if (verdict.state == kPending) verdict.state = kGone;
   }
   silent_members_.clear();
-  for (const uint64_t id : listing.removed_ids()) lose(id);
+  for (const uint64_t id : listing.removed_ids()) lose(id, &members_settled_at_);
   bool is_cut = false;
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
-    if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
+    if (member.outcome() == MemberApplications::UNREACHABLE)
+      lose(member.id(), &members_settled_at_);
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) Judge(application);
     for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted};
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   for (const auto& [id, verdict] : by_id_) {
-    if (verdict.state == kGone) lose(id);
+    if (verdict.state == kGone) lose(id, &gone_settled_at_);
   }
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {
     refused_at_ = std::min(refused_at_, now);
     return !is_open || now - refused_at_ >= kTimeForReasons;
   }
-  const bool is_whole = silent_members_.empty() && listing.removed_ids().empty() && !Has(kGone);
-  return !is_open && (!HasOnlyCanaries() || Has(kGone)) && (now >= settled_at_ || is_whole);
+  // A member that answers again may have restarted, and may not have its applications back yet.
+  if (is_open || now < members_settled_at_) return false;
+  return Has(kGone) ? now >= gone_settled_at_ : !HasOnlyCanaries();
 }
 
 void Verdicts::Judge(const Application& application) {
   const datum::applications::ReportRequest& report = application.report();
-  const int64_t needed = std::max(NeededBy(report), application.compacted_change());
+  int64_t needed = NeededBy(report);
   if (needed == 0) return;
+  if (application.may_lack_delete()) needed = std::max(needed, report.accepted_revision() + 1);
   Verdict& verdict = by_id_[report.id()];
   const bool has_accepted = report.accepted_revision() >= needed;
   // A refusal that follows both the acceptance and our revision is about another change.

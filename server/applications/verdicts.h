@@ -33,6 +33,9 @@ class Verdicts {
   // that of the store with the change.
   Verdicts(Keys keys, int64_t revision);
 
+  // For the applications that it has not seen yet.
+  void Add(Keys::value_type key);
+
   // Returns true if a later listing is not worth waiting for. Requires: `accepted_ids` are those of
   // `revision`.
   bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
@@ -64,7 +67,8 @@ class Verdicts {
   std::vector<std::string> silent_members_;
   // The ids of the members and applications that have had their time to move.
   std::set<uint64_t> lost_;
-  base::TimePoint settled_at_{};
+  base::TimePoint members_settled_at_{};
+  base::TimePoint gone_settled_at_{};
   base::TimePoint refused_at_ = base::kForever;
 };
 

@@ -93,7 +93,11 @@ ConsoleReports::ConsoleReports(LocalMember* member, ClientCalls* calls, Services
     };
     if (std::ranges::any_of(batch, is_of_policy)) wake();
   };
-  member->Observe({.on_commit = on_commit, .on_installed = wake});
+  const auto on_installed = [this, wake] {
+    applications_.OnInstalled();
+    wake();
+  };
+  member->Observe({.on_commit = on_commit, .on_installed = on_installed});
 }
 
 std::array<Survey*, 6> ConsoleReports::Surveys() {

@@ -171,7 +171,7 @@ class Waiter {
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
     if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
-    if (written == 0) RETURN_IF_ERROR(FindEarlierChanges());
+    if (written == 0) FindEarlierChanges();
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
@@ -204,33 +204,45 @@ class Waiter {
 
   // Without a write, the applications must have the keys as they are. So a second run of a refused
   // change fails too.
-  absl::Status FindEarlierChanges() {
-    bool deletes = plan_.owns_prefix();
+  void FindEarlierChanges() {
+    awaits_deletes_ = plan_.owns_prefix();
     for (const std::string& key : plan_.Keys(Plan::kAll)) {
       const datum::config::Change* const datum = plan_.present().Find(key);
-      deletes |= datum == nullptr;
+      awaits_deletes_ |= datum == nullptr;
       if (datum != nullptr) earlier_.emplace_back(key, datum->mod_revision());
     }
-    if (!deletes) return absl::OkStatus();
-    // No key is left of a delete, so the applications must have the last change of their prefixes.
-    for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing_)) {
-      ASSIGN_OR_RETURN(const auto last,
-                       LastChangeOf(*command_.client, prefix, plan_.present().revision));
-      // Members of 0.3 remember no compacted delete. There, only a refusal tells of it.
-      earlier_.emplace_back(prefix, !last.changes().empty() ? last.changes(0).mod_revision()
-                                    : had_keys              ? 1
-                                                            : 0);
-      compacted_ = std::max(compacted_, last.compact_revision());
+  }
+
+  // No key is left of a delete, so the applications must have the last change of their prefixes.
+  absl::Status AddEarlierDeletes(const ListResponse& listing, Verdicts* verdicts) {
+    for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
+      if (plan_.Excludes(prefix)) continue;
+      if (!last_changes_.contains(prefix)) {
+        ASSIGN_OR_RETURN(const auto last,
+                         LastChangeOf(*command_.client, prefix, plan_.present().revision));
+        compacted_ = std::max(compacted_, last.compact_revision());
+        last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
+      }
+      // With 1, a refusal and `may_lack_delete` count.
+      verdicts->Add({prefix, std::max<int64_t>(last_changes_[prefix], had_keys ? 1 : 0)});
     }
     return absl::OkStatus();
+  }
+
+  absl::StatusOr<ListResponse> ListFor(Verdicts* verdicts, int64_t revision) {
+    const int64_t compacted = compacted_;
+    ASSIGN_OR_RETURN(ListResponse listing,
+                     ListApplications(*command_.client, plan_.prefix(), revision, compacted));
+    if (awaits_deletes_) RETURN_IF_ERROR(AddEarlierDeletes(listing, verdicts));
+    if (compacted_ != compacted) return ListFor(verdicts, revision);
+    return listing;
   }
 
   Verdicts VerdictsOn(int64_t written) const {
     Verdicts::Keys keys = earlier_;
     for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
     Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
-    // That listing lacks the compacted changes.
-    if (compacted_ == 0) verdicts.Take(listing_, clock_.Now());
+    if (!awaits_deletes_) verdicts.Take(listing_, clock_.Now());
     return verdicts;
   }
 
@@ -256,12 +268,12 @@ class Waiter {
     return misses_some || is_blind ? Outcome() : outcome;
   }
 
-  absl::Status Await(int64_t written) const {
+  absl::Status Await(int64_t written) {
     Verdicts verdicts = VerdictsOn(written);
     const int64_t revision = verdicts.Result().revision();
     absl::Status polled;
     const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
-      const auto listing = ListApplications(*command_.client, plan_.prefix(), revision, compacted_);
+      const auto listing = ListFor(&verdicts, revision);
       polled = listing.status();
       return listing.ok() ? verdicts.Take(*listing, clock_.Now()) : !MayPass(polled);
     });
@@ -306,8 +318,10 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  // Both are only set if there is nothing to write.
+  // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
+  bool awaits_deletes_ = false;
+  std::map<std::string, int64_t> last_changes_;
   int64_t compacted_ = 0;
 };
 

@@ -110,9 +110,10 @@ Exit RunApply(Command* command) {
   });
   RETURN_IF_ERROR(present.status());
   Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
+  plan.Exclude([&](const std::string& name) { return read.Excludes(name); });
   for (const auto& [key, datum] : present->datums) {
     if (files->contains(key.substr(prefix.size()))) continue;
-    if (read.Excludes(key.substr(prefix.size()))) {
+    if (plan.Excludes(key)) {
       plan.Skip(key, "it is excluded");
       continue;
     }

@@ -37,6 +37,7 @@ Exit RunCopy(Command* command) {
   const Patterns excluded(wanted.excluded);
   const auto has_lease = [](const auto* datum) { return datum != nullptr && datum->lease() != 0; };
   Plan plan(to, &present, /*owns_prefix=*/wanted.prune);
+  plan.Exclude([&](const std::string& name) { return excluded.Match(name); });
   for (const std::string& name : names) {
     const datum::config::Change* const original = source.Find(from + name);
     if (excluded.Match(name)) {

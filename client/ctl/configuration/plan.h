@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -29,6 +30,14 @@ class Plan {
   void Add(datum::config::Edit edit, std::string note = "");
   void Delete(const std::string& key);
   void Skip(const std::string& key, std::string reason);
+  // `is_excluded` gets a name below the prefix. What it uses must outlive this.
+  void Exclude(std::function<bool(const std::string& name)> is_excluded) {
+    is_excluded_ = std::move(is_excluded);
+  }
+  bool Excludes(const std::string& key) const {
+    return is_excluded_ && key.size() > prefix().size() &&
+           is_excluded_(key.substr(prefix().size()));
+  }
 
   enum Which { kDeleted, kChanged, kAll };
   // Skipped keys are not among them.
@@ -69,6 +78,7 @@ class Plan {
   datum::config::ApplyRequest request_;
   // By key. Unchanged keys have none.
   std::map<std::string, Line> lines_;
+  std::function<bool(const std::string& name)> is_excluded_;
   Surprises surprises_;
   datum::policy::Proposal proposal_;
   int writes_ = 0;

@@ -435,8 +435,7 @@ type ListRequest struct {
 	// or those who have stopped or failed a trial.
 	ConnectedAt     int64 `protobuf:"varint,5,opt,name=connected_at,json=connectedAt,proto3" json:"connected_at,omitempty"`
 	WithEndedTrials bool  `protobuf:"varint,6,opt,name=with_ended_trials,json=withEndedTrials,proto3" json:"with_ended_trials,omitempty"`
-	// The revision of the last compaction, if the caller wants `compacted_change`. Those of whom a
-	// member cannot tell that yet are left out.
+	// The revision of the last compaction, if the caller wants `may_lack_delete`.
 	CompactRevision int64 `protobuf:"varint,7,opt,name=compact_revision,json=compactRevision,proto3" json:"compact_revision,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -530,10 +529,10 @@ type Application struct {
 	// It also follows keys that the caller may not read. So the report has no refusal text, only
 	// "..." for the settings that need a restart, and only the prefixes that concern the request.
 	IsPartial bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
-	// It may lack a change that only this member remembers, unless it accepts this revision.
-	CompactedChange int64 `protobuf:"varint,5,opt,name=compacted_change,json=compactedChange,proto3" json:"compacted_change,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Its accepted revision is compacted. Its member has seen a later delete, or cannot tell yet.
+	MayLackDelete bool `protobuf:"varint,5,opt,name=may_lack_delete,json=mayLackDelete,proto3" json:"may_lack_delete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Application) Reset() {
@@ -594,11 +593,11 @@ func (x *Application) GetIsPartial() bool {
 	return false
 }
 
-func (x *Application) GetCompactedChange() int64 {
+func (x *Application) GetMayLackDelete() bool {
 	if x != nil {
-		return x.CompactedChange
+		return x.MayLackDelete
 	}
-	return 0
+	return false
 }
 
 type MemberApplications struct {
@@ -879,14 +878,14 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\x12!\n" +
 	"\fconnected_at\x18\x05 \x01(\x03R\vconnectedAt\x12*\n" +
 	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\x12)\n" +
-	"\x10compact_revision\x18\a \x01(\x03R\x0fcompactRevision\"\xbe\x01\n" +
+	"\x10compact_revision\x18\a \x01(\x03R\x0fcompactRevision\"\xbb\x01\n" +
 	"\vApplication\x129\n" +
 	"\x06report\x18\x01 \x01(\v2!.datum.applications.ReportRequestR\x06report\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +
-	"is_partial\x18\x04 \x01(\bR\tisPartial\x12)\n" +
-	"\x10compacted_change\x18\x05 \x01(\x03R\x0fcompactedChange\"\x9a\x03\n" +
+	"is_partial\x18\x04 \x01(\bR\tisPartial\x12&\n" +
+	"\x0fmay_lack_delete\x18\x05 \x01(\bR\rmayLackDelete\"\x9a\x03\n" +
 	"\x12MemberApplications\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12H\n" +

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -445,7 +446,7 @@ func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
 // The key comes and goes faster than a member looks up the history.
 func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 3)
+	r := newRig(t, 1)
 	r.write("/p/shop/a", "1", "/p/edge/a", "1")
 	start(t, r.command("sync", t.TempDir(), "--prefix=/p/shop", "--name=shop"))
 	edge := []*program{start(t, r.command("sync", t.TempDir(), "--prefix=/p/edge", "--name=edge"))}
@@ -456,9 +457,31 @@ func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
 	r.write("/other", "")
 	r.compact()
 	again := []string{"apply", folder(t, files{"shop/a": "1", "edge/a": "1"}), "--prefix=/p", "--prune", "--wait"}
-	r.says(1, append(again, "--wait-timeout=4s")...)
+	r.has(r.says(1, append(again, "--wait-timeout=2s")...), "No answer from edge")
+	r.ctl(append(again, "--exclude=edge/")...)
 	signalAll(edge, syscall.SIGCONT)
 	r.has(r.says(0, again...), "accepted by 2 applications")
+}
+
+func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	r.write("/p/edge/a", "1", "/p/edge/b", "1")
+	late := must.Return[*launcher.Member](t)(r.Follower(t.Context()))
+	at := func(member *launcher.Member, words ...string) *program {
+		return start(t, exec.Command(os.Getenv("DATUMCTL"), append(words, "--endpoints="+member.Endpoint(),
+			"--dial-timeout=30s", "--command-timeout=60s")...))
+	}
+	edge := at(late, "sync", t.TempDir(), "--prefix=/p/edge", "--name=edge")
+	r.awaitTriers("/p/", 1)
+	signalAll([]*program{edge}, syscall.SIGSTOP)
+	r.ctl("del", "/p/edge/b")
+	other := r.Members[slices.IndexFunc(r.Members, func(one *launcher.Member) bool { return one != late })]
+	must.Succeed(t, late.Pause())
+	again := at(other, "apply", folder(t, files{"edge/a": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=8s")
+	again.await("Nothing was written")
+	must.Succeed(t, late.Resume())
+	again.await(" edge (")
 }
 
 func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {

@@ -108,7 +108,7 @@ TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
   }
 }
 
-TEST(ApplicationTableTest, RemembersTheDeletesThatAScanOfAllPrefixesFinds) {
+TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
   base::Random random(7);
   const auto any_key = [&] {
     std::string key(random.Below(5), 'a');
@@ -116,36 +116,50 @@ TEST(ApplicationTableTest, RemembersTheDeletesThatAScanOfAllPrefixesFinds) {
     return key;
   };
   ApplicationTable table;
-  std::map<std::string, int64_t> model;
-  while (model.size() < 40) model[any_key()] = 0;
-  for (const auto& [prefix, deleted_at] : model) {
-    ApplicationTable::Entry entry;
-    entry.application.mutable_report()->add_prefixes(prefix);
-    table.Set(std::make_shared<LoneStream>(), entry);
-  }
-  ListRequest request;
-  request.set_range_end(std::string(1, '\0'));
+  std::map<std::string, ApplicationTable::Owner> owners;
+  while (owners.size() < 40) owners[any_key()] = std::make_shared<LoneStream>();
+  const auto lacking_after = [&](int64_t compacted) {
+    ListRequest request;
+    request.set_range_end(std::string(1, '\0'));
+    request.set_compact_revision(compacted);
+    std::set<std::string> lacking;
+    const auto list = table.List(request, {}, {});
+    for (const auto& one : list.applications()) {
+      if (one.may_lack_delete()) lacking.insert(one.report().prefixes(0));
+    }
+    return lacking;
+  };
   for (int64_t revision = 2; revision < 500; ++revision) {
     const std::string key = any_key();
-    const std::string tombstone = store::RevisionKey({revision, 0});
-    const store::WriteOperation write{store::Family::kDeleted, false, key, tombstone};
-    table.OnCommit({&write, 1});
-    for (auto& [prefix, deleted_at] : model)
-      deleted_at = key.starts_with(prefix) ? revision : deleted_at;
-
-    request.set_compact_revision(revision);
-    // The member has not looked at that revision yet.
-    ASSERT_EQ(table.List(request, {}, {}).left_out(), model.size());
-    const auto look_up = [&](const std::string&, LastChange* known) {
-      known->seen_at = revision;
-      return true;
+    std::set<std::string> followers;
+    for (const auto& [prefix, owner] : owners) {
+      ApplicationTable::Entry entry;
+      entry.application.mutable_report()->add_prefixes(prefix);
+      entry.application.mutable_report()->set_accepted_revision(revision - 1);
+      table.Set(owner, entry);
+      if (key.starts_with(prefix)) followers.insert(prefix);
+    }
+    ASSERT_EQ(lacking_after(revision).size(), owners.size()) << "the member is behind";
+    const auto count_keys = [&](const std::set<std::string>& with_one_less) {
+      const auto look_up = [&](const std::string& prefix, LastChange* known) {
+        const int64_t before = known->seen_at == 0 ? 1000 : known->keys;
+        *known = {.seen_at = revision, .keys = before - with_one_less.contains(prefix)};
+        return true;
+      };
+      table.Count(look_up, {});
     };
-    table.Count(look_up, {});
-    std::map<std::string, int64_t> listed;
-    const auto list = table.List(request, {}, {});
-    for (const auto& one : list.applications())
-      listed[one.report().prefixes(0)] = one.compacted_change();
-    ASSERT_EQ(listed, model) << revision;
+    if (revision > 2 && random.Below(4) == 0) {
+      table.OnInstalled(revision);
+      ASSERT_EQ(lacking_after(revision).size(), owners.size()) << "the member has not looked";
+      count_keys(followers);
+    } else {
+      const std::string tombstone = store::RevisionKey({revision, 0});
+      const store::WriteOperation write{store::Family::kDeleted, false, key, tombstone};
+      table.OnCommit({&write, 1}, revision);
+      count_keys({});
+    }
+    ASSERT_EQ(lacking_after(revision), followers) << revision;
+    ASSERT_TRUE(lacking_after(revision - 1).empty());
   }
 }
 
