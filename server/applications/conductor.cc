@@ -255,10 +255,14 @@ void Conductor::Judge(const store::View& view, const ListResponse& listing, Job*
   const store::WaitRecord* const wait = view.policy->FindWait(job->question.connected_at());
   if (wait == nullptr) return;
   const base::Duration waited = gate_.Now() - job->began;
-  const bool is_done = job->verdicts->Take(listing, gate_.Now());
+  bool is_done = job->verdicts->Take(listing, gate_.Now());
   if (job->is_inherited && waited < Verdicts::kTimeToMove) return;
   const bool is_of_undo = wait->outcome().has_verdict();
   const int seen = job->verdicts->size();
+  // The earlier leader may have taken a busy application with it.
+  if (job->is_inherited && !is_of_undo && seen < wait->expected() &&
+      waited < Verdicts::kTimeToReturn)
+    is_done = is_done && job->verdicts->Result().refused().count() > 0;
   const bool goes_on =
       !is_done && waited < std::chrono::milliseconds(wait->outcome().wait().timeout_ms());
   if (goes_on && (is_of_undo || wait->expected() > 0 || seen == 0)) return;

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
-#include "server/applications/verdicts.h"
 #include "store/policy/stages.h"
 
 namespace server {
@@ -129,14 +128,16 @@ void RolloutDriver::CallRoll(Scene* scene, Step* step) {
       if (!step->has_fail()) step->mutable_stopped()->add_all()->set_id(id);
     } else if (!scene->listed.contains(id)) {
       canary.set_state(Canary::MISSING);
-      if (now_ >= std::max(signs.listed_at + Verdicts::kTimeToMove, fault_at_ + kTimeToReturn))
+      if (now_ >=
+          std::max(signs.listed_at + Verdicts::kTimeToMove, fault_at_ + Verdicts::kTimeToReturn))
         fail(canary, " has died, or has lost its connection", nullptr);
     } else {
       const Application& one = *scene->listed[id];
       signs.listed_at = now_;
       if (std::exchange(signs.tried_ms, scene->TriedMs(one)) != scene->TriedMs(one))
         signs.heard_at = now_;
-      if (now_ >= std::max<base::Duration>(signs.heard_at + timeout, fault_at_ + kTimeToReturn))
+      if (now_ >=
+          std::max<base::Duration>(signs.heard_at + timeout, fault_at_ + Verdicts::kTimeToReturn))
         fail(canary,
              absl::StrCat(" has given no sign of health for ", timeout.count() / 1000, " s"), &one);
       if (signs.tried_ms > 0)
@@ -246,7 +247,7 @@ std::string RolloutDriver::Bake(const Scene& scene, base::Duration elapsed, Step
     if (const Audience::Report* const young = FindStarting(scene.audience, scene.living))
       return young->name() + " is still starting";
     // An application notices a member that hangs only by its timeouts.
-    if (now_ < fault_at_ + (scene.lacks_member ? kTimeToReturn : Verdicts::kTimeToMove))
+    if (now_ < fault_at_ + (scene.lacks_member ? Verdicts::kTimeToReturn : Verdicts::kTimeToMove))
       return kMayMove;
   }
   step->set_pass(true);

@@ -18,6 +18,7 @@
 
 #include "base/time.h"
 #include "server/applications/audience.h"
+#include "server/applications/verdicts.h"
 #include "store/policy/rollout_moves.h"
 
 namespace server {
@@ -26,8 +27,6 @@ class RolloutDriver {
  public:
   using Step = datum::policy::RolloutStep;
 
-  // After a fault of the cluster, an application may try a silent member for 30 s.
-  static constexpr base::Duration kTimeToReturn = std::chrono::seconds(35);
   // Nobody has seen what happened in the rest of a longer gap, so it does not count.
   static constexpr base::Duration kGapMax = std::chrono::seconds(1);
 
@@ -62,7 +61,7 @@ class RolloutDriver {
   const Audience audience_;
   // The driver's times are sums of the gaps that count.
   base::Duration now_{};
-  base::Duration fault_at_ = -kTimeToReturn;
+  base::Duration fault_at_ = -Verdicts::kTimeToReturn;
   std::optional<std::set<uint64_t>> silent_members_;
   std::map<uint64_t, Signs> signs_;
   int stage_ = -1;

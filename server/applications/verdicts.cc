@@ -23,33 +23,35 @@ void Verdicts::Add(Keys::value_type key) {
 }
 
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
-  const auto lose = [&](uint64_t id, base::TimePoint* settled_at) {
-    if (lost_.insert(id).second) *settled_at = now + kTimeToMove;
+  const auto lose = [&](uint64_t member) {
+    if (lost_members_.insert(member).second) settled_at_ = now + kTimeToMove;
   };
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.departed()) {
       if (!by_id_.contains(application.report().id()) ||
           by_id_[application.report().id()].state >= kPending)
-        Judge(application);
+        Judge(application, member.id());
     }
   }
   for (auto& [id, verdict] : by_id_) {
     if (verdict.state == kPending) verdict.state = kGone;
   }
   silent_members_.clear();
-  for (const uint64_t id : listing.removed_ids()) lose(id, &members_settled_at_);
+  for (const uint64_t id : listing.removed_ids()) lose(id);
   bool is_cut = false;
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
-    if (member.outcome() == MemberApplications::UNREACHABLE)
-      lose(member.id(), &members_settled_at_);
+    if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
-    for (const Application& application : member.applications()) Judge(application);
+    for (const Application& application : member.applications()) Judge(application, member.id());
     for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted};
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
+  bool may_return = false;
   for (const auto& [id, verdict] : by_id_) {
-    if (verdict.state == kGone) lose(id, &gone_settled_at_);
+    if (verdict.state != kGone) continue;
+    const base::Duration away = now - gone_at_.try_emplace(id, now).first->second;
+    may_return |= away < (lost_members_.contains(verdict.member) ? kTimeToReturn : kTimeToMove);
   }
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {
@@ -57,11 +59,10 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     return !is_open || now - refused_at_ >= kTimeForReasons;
   }
   // A member that answers again may have restarted, and may not have its applications back yet.
-  if (is_open || now < members_settled_at_) return false;
-  return Has(kGone) ? now >= gone_settled_at_ : !HasOnlyCanaries();
+  return !is_open && !may_return && now >= settled_at_ && (!HasOnlyCanaries() || Has(kGone));
 }
 
-void Verdicts::Judge(const Application& application) {
+void Verdicts::Judge(const Application& application, uint64_t member) {
   const datum::applications::ReportRequest& report = application.report();
   int64_t needed = NeededBy(report);
   if (needed == 0) return;
@@ -79,7 +80,7 @@ void Verdicts::Judge(const Application& application) {
     verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
   } else if (verdict.state == kPending || verdict.state == kGone) {
     // The member that an application has left may still list its older report.
-    verdict = {kPending, application};
+    verdict = {kPending, application, member};
   }
 }
 

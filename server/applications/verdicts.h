@@ -24,6 +24,8 @@ class Verdicts {
  public:
   // An application leaves a silent member after 5 s. Until then, no member lists it.
   static constexpr base::Duration kTimeToMove = std::chrono::seconds(7);
+  // After a fault of the cluster, an application may try a silent member, or be busy, for 30 s.
+  static constexpr base::Duration kTimeToReturn = std::chrono::seconds(35);
   // After the first refusal, the others get this time for their reasons.
   static constexpr base::Duration kTimeForReasons = std::chrono::seconds(5);
 
@@ -50,11 +52,13 @@ class Verdicts {
     State state = kPending;
     // Empty for kAccepted.
     datum::applications::Application application;
+    // Only for kPending and kGone.
+    uint64_t member = 0;
   };
 
   // 0 if the change does not concern the application.
   int64_t NeededBy(const datum::applications::ReportRequest& report);
-  void Judge(const datum::applications::Application& application);
+  void Judge(const datum::applications::Application& application, uint64_t member);
   bool Has(State state) const;
   // Then nobody has judged the stored keys.
   bool HasOnlyCanaries() const { return Has(kCanary) && !Has(kAccepted) && !Has(kRestarts); }
@@ -65,10 +69,10 @@ class Verdicts {
   std::map<std::string, int64_t> needed_by_prefix_;
   std::map<uint64_t, Verdict> by_id_;
   std::vector<std::string> silent_members_;
-  // The ids of the members and applications that have had their time to move.
-  std::set<uint64_t> lost_;
-  base::TimePoint members_settled_at_{};
-  base::TimePoint gone_settled_at_{};
+  std::set<uint64_t> lost_members_;
+  base::TimePoint settled_at_{};
+  // When each application was first missed.
+  std::map<uint64_t, base::TimePoint> gone_at_;
   base::TimePoint refused_at_ = base::kForever;
 };
 

@@ -149,10 +149,11 @@ absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client
   request.mutable_at()->set_revision(at);
   request.set_limit(1);
   while (true) {
-    ASSIGN_OR_RETURN(const auto page,
-                     WhileBusy(absl::Seconds(1), [&] { return client.History(request); }));
-    if (!page.changes().empty() || page.next().empty()) return page;
-    request.set_page(page.next());
+    auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
+    // A compaction has passed `at`.
+    if (absl::IsOutOfRange(page.status())) page.emplace().set_compact_revision(at);
+    if (!page.ok() || !page->changes().empty() || page->next().empty()) return page;
+    request.set_page(page->next());
   }
 }
 
@@ -216,7 +217,7 @@ class Waiter {
   // No key is left of a delete, so the applications must have the last change of their prefixes.
   absl::Status AddEarlierDeletes(const ListResponse& listing, Verdicts* verdicts) {
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
-      if (plan_.Excludes(prefix)) continue;
+      if (plan_.ExcludesAllOf(prefix)) continue;
       if (!last_changes_.contains(prefix)) {
         ASSIGN_OR_RETURN(const auto last,
                          LastChangeOf(*command_.client, prefix, plan_.present().revision));

@@ -110,10 +110,10 @@ Exit RunApply(Command* command) {
   });
   RETURN_IF_ERROR(present.status());
   Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
-  plan.Exclude([&](const std::string& name) { return read.Excludes(name); });
+  plan.ExcludeFolders([&](const auto& name) { return read.Excludes(name, /*is_folder=*/true); });
   for (const auto& [key, datum] : present->datums) {
     if (files->contains(key.substr(prefix.size()))) continue;
-    if (plan.Excludes(key)) {
+    if (read.Excludes(key.substr(prefix.size()))) {
       plan.Skip(key, "it is excluded");
       continue;
     }

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -484,9 +485,52 @@ func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
 	again.await(" edge (")
 }
 
+func TestASecondRunOutlastsACompaction(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/slow/a", "1", "/p/late/a", "1")
+	gate := t.TempDir()
+	check := "--check=until [ -e " + gate + "/open ]; do sleep .1; done"
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/slow", "--exec-timeout=5m", check))
+	r.awaitApplications("/p/", 1)
+	again := start(t, r.command("apply", folder(t, files{"slow/a": "1", "late/a": "1"}), "--prefix=/p", "--prune",
+		"--wait", "--wait-timeout=5m"))
+	again.await("Nothing was written")
+	r.write("/other", "")
+	r.compact()
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/late", "--exec-timeout=5m", check))
+	r.awaitApplications("/p/", 2)
+	// The command lists the applications at least twice a second.
+	time.Sleep(time.Second)
+	must.Succeed(t, os.WriteFile(gate+"/open", nil, 0o600))
+	again.await("accepted by 2 applications")
+}
+
+func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old")
+	link := t.TempDir() + "/conf"
+	start(t, r.command("sync", link, "--prefix=/p", `--reload=grep -q old "$DATUM_DIR/a" || sleep 12`)).await("Switched")
+	r.awaitApplications("/p/", 1)
+	applied := func() float64 {
+		return must.Return[float64](t)(r.Member(0).Metric("etcd_server_proposals_applied_total"))
+	}
+	before := applied()
+	apply := start(t, r.command("apply", folder(t, files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
+	apply.await("Written")
+	must.Happen(t, "the switch", func() bool { return shell(t, link, "cat a") == "new" })
+	must.Happen(t, "the leader has noted who must answer", func() bool { return applied() >= before+2 })
+	must.Succeed(t, r.Member(0).Stop())
+	must.Succeed(t, r.Member(0).Restart())
+	apply.await("Revision 3 is accepted by 1 application")
+	r.holds("/p/", files{"a": "new"})
+}
+
 func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3"} {
+	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3",
+		"apply FOLDER --prefix=/p --prune --exclude=edge/* --exclude=!edge/?"} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, 1)

@@ -62,6 +62,15 @@ TEST_F(VerdictsTest, TheApplicationsOfARestartedMemberGetTimeToReturn) {
   EXPECT_TRUE(EndsAt(8, "members { id: 5 }"));
 }
 
+TEST_F(VerdictsTest, AnApplicationWhoseMemberIsLostMayBeBusy) {
+  EXPECT_FALSE(EndsAt(1, "members { id: 5 applications { report { prefixes: '/a/' id: 1 } } }"));
+  EXPECT_FALSE(EndsAt(2, "members { id: 5 }"));
+  EXPECT_FALSE(EndsAt(3, "members { id: 5 outcome: UNREACHABLE }"));
+  EXPECT_FALSE(EndsAt(36, "members { id: 5 }"));
+  EXPECT_TRUE(EndsAt(37, "members { id: 5 }"));
+  EXPECT_EQ(verdicts_.Result().gone().count(), 1);
+}
+
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
   EXPECT_FALSE(EndsAt(1, "removed_ids: 5"));
   EXPECT_TRUE(EndsAt(8, "removed_ids: 5"));
