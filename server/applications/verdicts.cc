@@ -25,6 +25,7 @@ void Verdicts::Add(Keys::value_type key) {
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
   const auto lose = [&](uint64_t member) {
     if (lost_members_.insert(member).second) settled_at_ = now + kTimeToMove;
+    for (auto& [id, verdict] : by_id_) verdict.has_lost_member |= verdict.member == member;
   };
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.departed()) {
@@ -51,7 +52,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   for (const auto& [id, verdict] : by_id_) {
     if (verdict.state != kGone) continue;
     const base::Duration away = now - gone_at_.try_emplace(id, now).first->second;
-    may_return |= away < (lost_members_.contains(verdict.member) ? kTimeToReturn : kTimeToMove);
+    may_return |= away < (verdict.has_lost_member ? kTimeToReturn : kTimeToMove);
   }
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {

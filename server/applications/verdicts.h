@@ -52,8 +52,9 @@ class Verdicts {
     State state = kPending;
     // Empty for kAccepted.
     datum::applications::Application application;
-    // Only for kPending and kGone.
+    // Only for kPending and kGone: who has last listed it, and whether that member was lost since.
     uint64_t member = 0;
+    bool has_lost_member = false;
   };
 
   // 0 if the change does not concern the application.

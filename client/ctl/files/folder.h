@@ -44,6 +44,9 @@ struct Folder {
   bool Excludes(const std::string& name, bool is_folder = false) const {
     return excluded_by_flags.Match(name, is_folder) || excluded_by_files.Match(name, is_folder);
   }
+  bool ExcludesAllIn(const std::string& folder) const {
+    return excluded_by_flags.MatchAllIn(folder) || excluded_by_files.MatchAllIn(folder);
+  }
 };
 
 // Reads up to a million files and 1 GiB, but not what `excluded` or a file .datumignore names.

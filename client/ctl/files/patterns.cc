@@ -4,6 +4,7 @@
 
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_split.h"
@@ -75,6 +76,12 @@ bool Patterns::Match(const std::string& name, bool is_folder) const {
     if (MatchItself(name.substr(0, end), /*is_folder=*/true)) return true;
   }
   return MatchItself(name, is_folder);
+}
+
+bool Patterns::MatchAllIn(const std::string& folder) const {
+  // Only stars fit the empty name, and they fit all others too.
+  return Match(folder, /*is_folder=*/true) ||
+         (Match(folder + "/") && std::ranges::none_of(patterns_, &Pattern::is_negated));
 }
 
 bool Patterns::MatchItself(const std::string& name, bool is_folder) const {

@@ -25,6 +25,8 @@ class Patterns {
 
   // True if the last pattern that fits the name has no "!", or if that holds for a folder above it.
   bool Match(const std::string& name, bool is_folder = false) const;
+  // True only if each possible name in the folder matches.
+  bool MatchAllIn(const std::string& folder) const;
 
  private:
   struct Pattern {

@@ -459,7 +459,9 @@ func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
 	r.compact()
 	again := []string{"apply", folder(t, files{"shop/a": "1", "edge/a": "1"}), "--prefix=/p", "--prune", "--wait"}
 	r.has(r.says(1, append(again, "--wait-timeout=2s")...), "No answer from edge")
-	r.ctl(append(again, "--exclude=edge/")...)
+	for _, pattern := range []string{"edge/", "edge/*", "edge/**"} {
+		r.ctl(append(again, "--exclude="+pattern)...)
+	}
 	signalAll(edge, syscall.SIGCONT)
 	r.has(r.says(0, again...), "accepted by 2 applications")
 }

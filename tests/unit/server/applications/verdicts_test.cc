@@ -71,6 +71,14 @@ TEST_F(VerdictsTest, AnApplicationWhoseMemberIsLostMayBeBusy) {
   EXPECT_EQ(verdicts_.Result().gone().count(), 1);
 }
 
+TEST_F(VerdictsTest, AnEarlierLossOfItsMemberExcusesNoApplication) {
+  const std::string listed = "members { id: 5 applications { report { prefixes: '/a/' id: 1 } } }";
+  EXPECT_FALSE(EndsAt(1, listed));
+  EXPECT_FALSE(EndsAt(2, "members { id: 5 outcome: UNREACHABLE }"));
+  EXPECT_FALSE(EndsAt(3, listed));
+  EXPECT_TRUE(EndsAt(11, "members { id: 5 }"));
+}
+
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
   EXPECT_FALSE(EndsAt(1, "removed_ids: 5"));
   EXPECT_TRUE(EndsAt(8, "removed_ids: 5"));
