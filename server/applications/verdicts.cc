@@ -24,14 +24,14 @@ void Verdicts::Add(Keys::value_type key) {
 
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
   const auto lose = [&](uint64_t member) {
-    if (lost_members_.insert(member).second) settled_at_ = now + kTimeToMove;
-    for (auto& [id, verdict] : by_id_) verdict.has_lost_member |= verdict.member == member;
+    if (lost_at_.insert_or_assign(member, now).second) settled_at_ = now + kTimeToMove;
   };
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.departed()) {
       if (!by_id_.contains(application.report().id()) ||
           by_id_[application.report().id()].state >= kPending)
-        Judge(application, member.id());
+        Judge(application);
+      sightings_.try_emplace(application.report().id(), Sighting{member.id()});
     }
   }
   for (auto& [id, verdict] : by_id_) {
@@ -44,15 +44,16 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
-    for (const Application& application : member.applications()) Judge(application, member.id());
+    for (const Application& application : member.applications()) {
+      Judge(application);
+      sightings_[application.report().id()] = {member.id(), now};
+    }
     for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted};
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   bool may_return = false;
   for (const auto& [id, verdict] : by_id_) {
-    if (verdict.state != kGone) continue;
-    const base::Duration away = now - gone_at_.try_emplace(id, now).first->second;
-    may_return |= away < (verdict.has_lost_member ? kTimeToReturn : kTimeToMove);
+    if (verdict.state == kGone) may_return |= MayReturn(&sightings_[id], now);
   }
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {
@@ -63,7 +64,17 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   return !is_open && !may_return && now >= settled_at_ && (!HasOnlyCanaries() || Has(kGone));
 }
 
-void Verdicts::Judge(const Application& application, uint64_t member) {
+bool Verdicts::MayReturn(Sighting* last, base::TimePoint now) const {
+  // After a stall, a member needs a moment to see which connections have ended.
+  constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
+  last->missed_at = std::min(last->missed_at, now);
+  const auto lost = lost_at_.find(last->member);
+  const bool went_with_member =
+      lost != lost_at_.end() && last->listed_at <= lost->second + kTimeToNotice;
+  return now - last->missed_at < (went_with_member ? kTimeToReturn : kTimeToMove);
+}
+
+void Verdicts::Judge(const Application& application) {
   const datum::applications::ReportRequest& report = application.report();
   int64_t needed = NeededBy(report);
   if (needed == 0) return;
@@ -81,7 +92,7 @@ void Verdicts::Judge(const Application& application, uint64_t member) {
     verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
   } else if (verdict.state == kPending || verdict.state == kGone) {
     // The member that an application has left may still list its older report.
-    verdict = {kPending, application, member};
+    verdict = {kPending, application};
   }
 }
 

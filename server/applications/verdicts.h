@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,14 +51,17 @@ class Verdicts {
     State state = kPending;
     // Empty for kAccepted.
     datum::applications::Application application;
-    // Only for kPending and kGone: who has last listed it, and whether that member was lost since.
+  };
+  struct Sighting {
     uint64_t member = 0;
-    bool has_lost_member = false;
+    base::TimePoint listed_at{};
+    base::TimePoint missed_at = base::kForever;
   };
 
   // 0 if the change does not concern the application.
   int64_t NeededBy(const datum::applications::ReportRequest& report);
-  void Judge(const datum::applications::Application& application, uint64_t member);
+  void Judge(const datum::applications::Application& application);
+  bool MayReturn(Sighting* last, base::TimePoint now) const;
   bool Has(State state) const;
   // Then nobody has judged the stored keys.
   bool HasOnlyCanaries() const { return Has(kCanary) && !Has(kAccepted) && !Has(kRestarts); }
@@ -70,10 +72,11 @@ class Verdicts {
   std::map<std::string, int64_t> needed_by_prefix_;
   std::map<uint64_t, Verdict> by_id_;
   std::vector<std::string> silent_members_;
-  std::set<uint64_t> lost_members_;
+  // The last one of each application.
+  std::map<uint64_t, Sighting> sightings_;
+  // When each member was last unreachable or just removed.
+  std::map<uint64_t, base::TimePoint> lost_at_;
   base::TimePoint settled_at_{};
-  // When each application was first missed.
-  std::map<uint64_t, base::TimePoint> gone_at_;
   base::TimePoint refused_at_ = base::kForever;
 };
 

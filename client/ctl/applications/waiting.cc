@@ -172,7 +172,7 @@ class Waiter {
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
     if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
-    if (written == 0) FindEarlierChanges();
+    if (written == 0) RETURN_IF_ERROR(FindEarlierChanges());
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
@@ -184,8 +184,10 @@ class Waiter {
     }
     const bool undoes =
         absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
-    return absl::AbortedError(
-        absl::StrCat(judged.message(), ". ", undoes ? Undo(written) : FateOf(command_, outcome)));
+    const std::string fate = undoes           ? Undo(written)
+                             : may_be_undone_ ? "The cluster may still roll it back"
+                                              : FateOf(command_, outcome);
+    return absl::AbortedError(absl::StrCat(judged.message(), ". ", fate));
   }
 
  private:
@@ -205,17 +207,19 @@ class Waiter {
 
   // Without a write, the applications must have the keys as they are. So a second run of a refused
   // change fails too.
-  void FindEarlierChanges() {
+  absl::Status FindEarlierChanges() {
     awaits_deletes_ = plan_.owns_prefix();
     for (const std::string& key : plan_.Keys(Plan::kAll)) {
       const datum::config::Change* const datum = plan_.present().Find(key);
       awaits_deletes_ |= datum == nullptr;
       if (datum != nullptr) earlier_.emplace_back(key, datum->mod_revision());
     }
+    return FindLastChanges(listing_);
   }
 
   // No key is left of a delete, so the applications must have the last change of their prefixes.
-  absl::Status AddEarlierDeletes(const ListResponse& listing, Verdicts* verdicts) {
+  absl::Status FindLastChanges(const ListResponse& listing) {
+    if (!awaits_deletes_) return absl::OkStatus();
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
       if (plan_.ExcludesAllOf(prefix)) continue;
       if (!last_changes_.contains(prefix)) {
@@ -225,17 +229,19 @@ class Waiter {
         last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
       }
       // With 1, a refusal and `may_lack_delete` count.
-      verdicts->Add({prefix, std::max<int64_t>(last_changes_[prefix], had_keys ? 1 : 0)});
+      if (had_keys && last_changes_[prefix] == 0) last_changes_[prefix] = 1;
     }
     return absl::OkStatus();
   }
 
+  // A member that was silent may bring new prefixes.
   absl::StatusOr<ListResponse> ListFor(Verdicts* verdicts, int64_t revision) {
     const int64_t compacted = compacted_;
     ASSIGN_OR_RETURN(ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, compacted));
-    if (awaits_deletes_) RETURN_IF_ERROR(AddEarlierDeletes(listing, verdicts));
+    RETURN_IF_ERROR(FindLastChanges(listing));
     if (compacted_ != compacted) return ListFor(verdicts, revision);
+    for (const auto& change : last_changes_) verdicts->Add(change);
     return listing;
   }
 
@@ -248,7 +254,7 @@ class Waiter {
   }
 
   // Empty if the cluster has no verdict that counts.
-  absl::StatusOr<Outcome> AskCluster(int64_t written) const {
+  absl::StatusOr<Outcome> AskCluster(int64_t written) {
     if (written == 0) return Outcome();
     absl::StatusOr<Outcome> outcome = AwaitOutcome(command_, written, &Outcome::has_verdict);
     if (absl::IsAborted(outcome.status())) {
@@ -256,7 +262,11 @@ class Waiter {
       Announce(command_, VerdictsOn(written).Result()).IgnoreError();
       return outcome;
     }
-    if (!outcome.ok()) return Outcome();
+    if (!outcome.ok()) {
+      may_be_undone_ = wanted_.rollback_on_refusal && !absl::IsNotFound(outcome.status()) &&
+                       !absl::IsUnimplemented(outcome.status());
+      return Outcome();
+    }
     const Verdict& verdict = outcome->verdict();
     // A member that has died has taken the knowledge of its applications with it.
     const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
@@ -319,6 +329,8 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
+  // The cluster has refused to tell the outcome, as for an expired token.
+  bool may_be_undone_ = false;
   // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
   bool awaits_deletes_ = false;

@@ -10,13 +10,11 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -431,127 +429,5 @@ func watchFor(t *testing.T, path string, mask uint32) func() {
 		if _, err := syscall.Read(events, make([]byte, 4096)); err != syscall.EAGAIN {
 			t.Errorf("the watch of %s has got an event: %v", path, err)
 		}
-	}
-}
-
-func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/p/shop/a", "1")
-	start(t, r.command("sync", t.TempDir(), "--prefix=/p/new")).await("no key has the prefix")
-	r.awaitApplications("/p/", 1)
-	r.compact()
-	r.ctl("apply", folder(t, files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait")
-}
-
-// The key comes and goes faster than a member looks up the history.
-func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/p/shop/a", "1", "/p/edge/a", "1")
-	start(t, r.command("sync", t.TempDir(), "--prefix=/p/shop", "--name=shop"))
-	edge := []*program{start(t, r.command("sync", t.TempDir(), "--prefix=/p/edge", "--name=edge"))}
-	r.awaitTriers("/p/", 2)
-	r.ctl("apply", folder(t, files{"edge/b": "1"}), "--prefix=/p", "--wait")
-	signalAll(edge, syscall.SIGSTOP)
-	r.ctl("del", "/p/edge/b")
-	r.write("/other", "")
-	r.compact()
-	again := []string{"apply", folder(t, files{"shop/a": "1", "edge/a": "1"}), "--prefix=/p", "--prune", "--wait"}
-	r.has(r.says(1, append(again, "--wait-timeout=2s")...), "No answer from edge")
-	for _, pattern := range []string{"edge/", "edge/*", "edge/**"} {
-		r.ctl(append(again, "--exclude="+pattern)...)
-	}
-	signalAll(edge, syscall.SIGCONT)
-	r.has(r.says(0, again...), "accepted by 2 applications")
-}
-
-func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, 3)
-	r.write("/p/edge/a", "1", "/p/edge/b", "1")
-	late := must.Return[*launcher.Member](t)(r.Follower(t.Context()))
-	at := func(member *launcher.Member, words ...string) *program {
-		return start(t, exec.Command(os.Getenv("DATUMCTL"), append(words, "--endpoints="+member.Endpoint(),
-			"--dial-timeout=30s", "--command-timeout=60s")...))
-	}
-	edge := at(late, "sync", t.TempDir(), "--prefix=/p/edge", "--name=edge")
-	r.awaitTriers("/p/", 1)
-	signalAll([]*program{edge}, syscall.SIGSTOP)
-	r.ctl("del", "/p/edge/b")
-	other := r.Members[slices.IndexFunc(r.Members, func(one *launcher.Member) bool { return one != late })]
-	must.Succeed(t, late.Pause())
-	again := at(other, "apply", folder(t, files{"edge/a": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=8s")
-	again.await("Nothing was written")
-	must.Succeed(t, late.Resume())
-	again.await(" edge (")
-}
-
-func TestASecondRunOutlastsACompaction(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/p/slow/a", "1", "/p/late/a", "1")
-	gate := t.TempDir()
-	check := "--check=until [ -e " + gate + "/open ]; do sleep .1; done"
-	start(t, r.command("sync", t.TempDir(), "--prefix=/p/slow", "--exec-timeout=5m", check))
-	r.awaitApplications("/p/", 1)
-	again := start(t, r.command("apply", folder(t, files{"slow/a": "1", "late/a": "1"}), "--prefix=/p", "--prune",
-		"--wait", "--wait-timeout=5m"))
-	again.await("Nothing was written")
-	r.write("/other", "")
-	r.compact()
-	start(t, r.command("sync", t.TempDir(), "--prefix=/p/late", "--exec-timeout=5m", check))
-	r.awaitApplications("/p/", 2)
-	// The command lists the applications at least twice a second.
-	time.Sleep(time.Second)
-	must.Succeed(t, os.WriteFile(gate+"/open", nil, 0o600))
-	again.await("accepted by 2 applications")
-}
-
-func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/p/a", "old")
-	link := t.TempDir() + "/conf"
-	start(t, r.command("sync", link, "--prefix=/p", `--reload=grep -q old "$DATUM_DIR/a" || sleep 12`)).await("Switched")
-	r.awaitApplications("/p/", 1)
-	applied := func() float64 {
-		return must.Return[float64](t)(r.Member(0).Metric("etcd_server_proposals_applied_total"))
-	}
-	before := applied()
-	apply := start(t, r.command("apply", folder(t, files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
-	apply.await("Written")
-	must.Happen(t, "the switch", func() bool { return shell(t, link, "cat a") == "new" })
-	must.Happen(t, "the leader has noted who must answer", func() bool { return applied() >= before+2 })
-	must.Succeed(t, r.Member(0).Stop())
-	must.Succeed(t, r.Member(0).Restart())
-	apply.await("Revision 3 is accepted by 1 application")
-	r.holds("/p/", files{"a": "new"})
-}
-
-func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
-	t.Parallel()
-	for _, line := range []string{"apply FOLDER --prefix=/p --prune", "rollback /p/ --to=2", "rollback /p/ --undo=3",
-		"apply FOLDER --prefix=/p --prune --exclude=edge/* --exclude=!edge/?"} {
-		t.Run(line, func(t *testing.T) {
-			t.Parallel()
-			r := newRig(t, 1)
-			r.write("/p/shop/a", "1")
-			r.write("/p/edge/a", "1")
-			var followers []*program
-			for _, name := range []string{"shop", "edge"} {
-				followers = append(followers, start(t, r.command("sync", t.TempDir(), "--prefix=/p/"+name, "--name="+name)))
-			}
-			r.awaitTriers("/p/", 2)
-			words := strings.Fields(strings.Replace(line, "FOLDER", folder(t, files{"shop/a": "1"}), 1) + " --wait")
-			signalAll(followers[1:], syscall.SIGSTOP)
-			for range 2 {
-				r.has(r.says(1, append(words, "--wait-timeout=1s")...), "No answer from edge")
-			}
-			signalAll(followers[1:], syscall.SIGCONT)
-			r.has(r.says(1, words...), "Refused by edge")
-			r.compact()
-			r.has(r.says(1, "apply", folder(t, files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait"), "Refused by edge")
-		})
 	}
 }

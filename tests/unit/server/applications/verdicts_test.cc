@@ -75,8 +75,19 @@ TEST_F(VerdictsTest, AnEarlierLossOfItsMemberExcusesNoApplication) {
   const std::string listed = "members { id: 5 applications { report { prefixes: '/a/' id: 1 } } }";
   EXPECT_FALSE(EndsAt(1, listed));
   EXPECT_FALSE(EndsAt(2, "members { id: 5 outcome: UNREACHABLE }"));
-  EXPECT_FALSE(EndsAt(3, listed));
-  EXPECT_TRUE(EndsAt(11, "members { id: 5 }"));
+  EXPECT_FALSE(EndsAt(6, listed));
+  EXPECT_FALSE(EndsAt(10, "members { id: 5 }"));
+  EXPECT_TRUE(EndsAt(17, "members { id: 5 }"));
+}
+
+TEST_F(VerdictsTest, TheOldReportsOfAStalledMemberAreNoReturn) {
+  const std::string report = " { report { prefixes: '/a/' id: 1 } } }";
+  EXPECT_FALSE(EndsAt(1, "members { id: 5 applications" + report));
+  EXPECT_FALSE(EndsAt(7, "members { id: 5 outcome: UNREACHABLE }"));
+  EXPECT_FALSE(EndsAt(8, "members { id: 5 applications" + report));
+  for (const int second : {9, 43})
+    EXPECT_FALSE(EndsAt(second, "members { id: 5 departed" + report));
+  EXPECT_TRUE(EndsAt(44, "members { id: 5 departed" + report));
 }
 
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
