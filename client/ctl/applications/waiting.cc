@@ -184,9 +184,9 @@ class Waiter {
     }
     const bool undoes =
         absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
-    const std::string fate = undoes           ? Undo(written)
-                             : may_be_undone_ ? "The cluster may still roll it back"
-                                              : FateOf(command_, outcome);
+    const std::string fate = undoes                ? Undo(written)
+                             : MayBeUndone(judged) ? "The cluster may still roll it back"
+                                                   : FateOf(command_, outcome);
     return absl::AbortedError(absl::StrCat(judged.message(), ". ", fate));
   }
 
@@ -234,22 +234,22 @@ class Waiter {
     return absl::OkStatus();
   }
 
-  // A member that was silent may bring new prefixes.
-  absl::StatusOr<ListResponse> ListFor(Verdicts* verdicts, int64_t revision) {
+  // Returns true if the wait is over. A member that was silent may bring new prefixes.
+  absl::StatusOr<bool> Poll(Verdicts* verdicts, int64_t revision) {
     const int64_t compacted = compacted_;
-    ASSIGN_OR_RETURN(ListResponse listing,
+    ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, compacted));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    if (compacted_ != compacted) return ListFor(verdicts, revision);
     for (const auto& change : last_changes_) verdicts->Add(change);
-    return listing;
+    return verdicts->Take(listing, clock_.Now()) && compacted_ == compacted;
   }
 
   Verdicts VerdictsOn(int64_t written) const {
     Verdicts::Keys keys = earlier_;
+    keys.insert(keys.end(), last_changes_.begin(), last_changes_.end());
     for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
     Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
-    if (!awaits_deletes_) verdicts.Take(listing_, clock_.Now());
+    verdicts.Take(listing_, clock_.Now());
     return verdicts;
   }
 
@@ -262,11 +262,8 @@ class Waiter {
       Announce(command_, VerdictsOn(written).Result()).IgnoreError();
       return outcome;
     }
-    if (!outcome.ok()) {
-      may_be_undone_ = wanted_.rollback_on_refusal && !absl::IsNotFound(outcome.status()) &&
-                       !absl::IsUnimplemented(outcome.status());
-      return Outcome();
-    }
+    asked_ = outcome.status();
+    if (!outcome.ok()) return Outcome();
     const Verdict& verdict = outcome->verdict();
     // A member that has died has taken the knowledge of its applications with it.
     const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
@@ -279,14 +276,21 @@ class Waiter {
     return misses_some || is_blind ? Outcome() : outcome;
   }
 
+  // The cluster goes on without a caller whose login has ended. It hides its wait from a caller who
+  // has lost the right.
+  bool MayBeUndone(const absl::Status& judged) const {
+    if (!wanted_.rollback_on_refusal || asked_.ok() || absl::IsUnimplemented(asked_)) return false;
+    return !absl::IsNotFound(asked_) || absl::IsPermissionDenied(judged);
+  }
+
   absl::Status Await(int64_t written) {
     Verdicts verdicts = VerdictsOn(written);
     const int64_t revision = verdicts.Result().revision();
     absl::Status polled;
     const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
-      const auto listing = ListFor(&verdicts, revision);
-      polled = listing.status();
-      return listing.ok() ? verdicts.Take(*listing, clock_.Now()) : !MayPass(polled);
+      const absl::StatusOr<bool> is_over = Poll(&verdicts, revision);
+      polled = is_over.status();
+      return is_over.value_or(!MayPass(polled));
     });
     Verdict verdict = verdicts.Result();
     verdict.set_is_late(!is_done);
@@ -329,8 +333,8 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  // The cluster has refused to tell the outcome, as for an expired token.
-  bool may_be_undone_ = false;
+  // Why AskCluster has got no outcome.
+  absl::Status asked_;
   // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
   bool awaits_deletes_ = false;

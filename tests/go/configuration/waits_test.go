@@ -89,6 +89,27 @@ func TestASecondRunOutlastsACompaction(t *testing.T) {
 	again.await("accepted by 2 applications")
 }
 
+// The limit makes the look-ups of the prefixes slow.
+func TestASecondRunRemembersARefuserThatStopsDuringItsLookUps(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	wanted := files{}
+	var last *program
+	for _, name := range strings.Split("efghijklabcd", "") {
+		wanted[name+"/k"] = name
+		r.write("/p/"+name+"/k", name)
+		last = start(t, r.command("sync", t.TempDir(), "--prefix=/p/"+name, "--name="+name, `--check=! grep d "$DATUM_DIR/k"`))
+	}
+	last.await("--check has failed")
+	r.awaitApplications("/p/", len(wanted))
+	must.Happen(t, "the refusal", func() bool { return strings.Contains(r.ctl("applications", "/p/d/"), "has failed") })
+	r.ctl("limit", "set", "slow", "--prefix=/p/", "--requests=6")
+	again := start(t, r.command("apply", folder(t, wanted), "--prefix=/p", "--prune", "--wait"))
+	again.await("Nothing was written")
+	signalAll([]*program{last}, syscall.SIGKILL)
+	again.await("Refused by d")
+}
+
 func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
