@@ -143,8 +143,8 @@ std::optional<int64_t> ApplicationTable::UpdateChangeOf(const std::string& prefi
 
 bool ApplicationTable::MayLackDelete(const ListRequest& request,
                                      const ReportRequest& report) const {
-  if (report.accepted_revision() >= request.compact_revision()) return false;
-  if (revision_ < request.compact_revision()) return true;
+  if (report.accepted_revision() >= request.deletes_until()) return false;
+  if (revision_ < request.deletes_until()) return true;
   const std::lock_guard lock(mutex_);
   return std::ranges::any_of(report.prefixes(), [&](const std::string& prefix) {
     const auto place = by_prefix_.find(prefix);

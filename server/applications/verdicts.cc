@@ -90,7 +90,7 @@ void Verdicts::Judge(const Application& application) {
     verdict = {kCanary, application};
   } else if (has_accepted) {
     verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
-  } else if (verdict.state == kPending || verdict.state == kGone || application.may_lack_delete()) {
+  } else if (verdict.state == kPending || verdict.state == kGone) {
     // The member that an application has left may still list its older report.
     verdict = {kPending, application};
   }

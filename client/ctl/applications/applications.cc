@@ -76,13 +76,13 @@ bool MayPass(const absl::Status& status) {
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,
                                                                    int64_t revision,
-                                                                   int64_t compact_revision) {
+                                                                   int64_t deletes_until) {
   const etcdserverpb::RangeRequest range = PrefixOf(prefix);
   datum::applications::ListRequest request;
   request.set_key(range.key());
   request.set_range_end(range.range_end());
   request.set_revision(revision);
-  request.set_compact_revision(compact_revision);
+  request.set_deletes_until(deletes_until);
   auto listing = client.Applications(request);
   if (!absl::IsUnimplemented(listing.status())) return listing;
   return absl::FailedPreconditionError(

@@ -38,6 +38,6 @@ auto WhileBusy(absl::Duration pause, const auto& call) {
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
                                                                    const std::string& prefix,
                                                                    int64_t revision = 0,
-                                                                   int64_t compact_revision = 0);
+                                                                   int64_t deletes_until = 0);
 
 }  // namespace client

@@ -140,19 +140,20 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-// The last change, if the history has one.
-absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
-                                                            const std::string& prefix, int64_t at) {
+// 0 if the history has none.
+absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
   datum::config::HistoryRequest request;
   request.set_key(PrefixOf(prefix).key());
   request.set_range_end(PrefixOf(prefix).range_end());
   request.mutable_at()->set_revision(at);
   request.set_limit(1);
   while (true) {
-    auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
+    const auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
     // A compaction has passed `at`.
-    if (absl::IsOutOfRange(page.status())) page.emplace().set_compact_revision(at);
-    if (!page.ok() || !page->changes().empty() || page->next().empty()) return page;
+    if (absl::IsOutOfRange(page.status())) return 0;
+    RETURN_IF_ERROR(page.status());
+    if (!page->changes().empty()) return page->changes(0).mod_revision();
+    if (page->next().empty()) return 0;
     request.set_page(page->next());
   }
 }
@@ -165,6 +166,7 @@ class Waiter {
       : command_(command), wanted_(command.arguments.keys), plan_(*plan) {}
 
   absl::Status Run(const std::string& message, Asks asks) {
+    if (wanted_.waits() && plan_.Keys(Plan::kChanged).empty()) FindEarlierChanges();
     // The rights of `put` and `del` need not cover a prefix.
     if (wanted_.waits() || (wanted_.rolls_out() && !plan_.prefix().empty()))
       RETURN_IF_ERROR(MeetApplications());
@@ -172,7 +174,7 @@ class Waiter {
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
     if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
-    if (written == 0) RETURN_IF_ERROR(FindEarlierChanges());
+    RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
@@ -193,7 +195,8 @@ class Waiter {
  private:
   // One that the change kills is then missed, and does not just drop out of the list.
   absl::Status MeetApplications() {
-    ASSIGN_OR_RETURN(listing_, ListApplications(*command_.client, plan_.prefix()));
+    ASSIGN_OR_RETURN(listing_,
+                     ListApplications(*command_.client, plan_.prefix(), 0, deletes_until_));
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -207,26 +210,24 @@ class Waiter {
 
   // Without a write, the applications must have the keys as they are. So a second run of a refused
   // change fails too.
-  absl::Status FindEarlierChanges() {
-    awaits_deletes_ = plan_.owns_prefix();
+  void FindEarlierChanges() {
+    bool deletes = plan_.owns_prefix();
     for (const std::string& key : plan_.Keys(Plan::kAll)) {
       const datum::config::Change* const datum = plan_.present().Find(key);
-      awaits_deletes_ |= datum == nullptr;
+      deletes |= datum == nullptr;
       if (datum != nullptr) earlier_.emplace_back(key, datum->mod_revision());
     }
-    return FindLastChanges(listing_);
+    if (deletes) deletes_until_ = plan_.present().revision;
   }
 
   // No key is left of a delete, so the applications must have the last change of their prefixes.
   absl::Status FindLastChanges(const ListResponse& listing) {
-    if (!awaits_deletes_) return absl::OkStatus();
+    if (deletes_until_ == 0) return absl::OkStatus();
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
       if (plan_.ExcludesAllOf(prefix)) continue;
       if (!last_changes_.contains(prefix)) {
-        ASSIGN_OR_RETURN(const auto last,
-                         LastChangeOf(*command_.client, prefix, plan_.present().revision));
-        compacted_ = std::max(compacted_, last.compact_revision());
-        last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
+        ASSIGN_OR_RETURN(last_changes_[prefix],
+                         LastChangeOf(*command_.client, prefix, deletes_until_));
       }
       // With 1, a refusal and `may_lack_delete` count.
       if (had_keys && last_changes_[prefix] == 0) last_changes_[prefix] = 1;
@@ -236,12 +237,11 @@ class Waiter {
 
   // Returns true if the wait is over. A member that was silent may bring new prefixes.
   absl::StatusOr<bool> Poll(Verdicts* verdicts, int64_t revision) {
-    const int64_t compacted = compacted_;
     ASSIGN_OR_RETURN(const ListResponse listing,
-                     ListApplications(*command_.client, plan_.prefix(), revision, compacted));
+                     ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
     for (const auto& change : last_changes_) verdicts->Add(change);
-    return verdicts->Take(listing, clock_.Now()) && compacted_ == compacted;
+    return verdicts->Take(listing, clock_.Now());
   }
 
   Verdicts VerdictsOn(int64_t written) const {
@@ -337,9 +337,8 @@ class Waiter {
   absl::Status asked_;
   // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
-  bool awaits_deletes_ = false;
+  int64_t deletes_until_ = 0;
   std::map<std::string, int64_t> last_changes_;
-  int64_t compacted_ = 0;
 };
 
 }  // namespace

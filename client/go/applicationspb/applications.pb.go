@@ -435,10 +435,10 @@ type ListRequest struct {
 	// or those who have stopped or failed a trial.
 	ConnectedAt     int64 `protobuf:"varint,5,opt,name=connected_at,json=connectedAt,proto3" json:"connected_at,omitempty"`
 	WithEndedTrials bool  `protobuf:"varint,6,opt,name=with_ended_trials,json=withEndedTrials,proto3" json:"with_ended_trials,omitempty"`
-	// The revision of the last compaction, if the caller wants `may_lack_delete`.
-	CompactRevision int64 `protobuf:"varint,7,opt,name=compact_revision,json=compactRevision,proto3" json:"compact_revision,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// If it is set, those who have not accepted this revision are checked for `may_lack_delete`.
+	DeletesUntil  int64 `protobuf:"varint,7,opt,name=deletes_until,json=deletesUntil,proto3" json:"deletes_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
@@ -513,9 +513,9 @@ func (x *ListRequest) GetWithEndedTrials() bool {
 	return false
 }
 
-func (x *ListRequest) GetCompactRevision() int64 {
+func (x *ListRequest) GetDeletesUntil() int64 {
 	if x != nil {
-		return x.CompactRevision
+		return x.DeletesUntil
 	}
 	return 0
 }
@@ -529,7 +529,7 @@ type Application struct {
 	// It also follows keys that the caller may not read. So the report has no refusal text, only
 	// "..." for the settings that need a restart, and only the prefixes that concern the request.
 	IsPartial bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
-	// Its accepted revision is compacted. Its member has seen a later delete, or cannot tell yet.
+	// Its member has seen a delete after its accepted revision, or cannot tell yet.
 	MayLackDelete bool `protobuf:"varint,5,opt,name=may_lack_delete,json=mayLackDelete,proto3" json:"may_lack_delete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -870,15 +870,15 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x12!\n" +
 	"\fmod_revision\x18\x04 \x01(\x03R\vmodRevision\"A\n" +
 	"\x0eReportResponse\x12/\n" +
-	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xfb\x01\n" +
+	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xf5\x01\n" +
 	"\vListRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x03R\brevision\x12'\n" +
 	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\x12!\n" +
 	"\fconnected_at\x18\x05 \x01(\x03R\vconnectedAt\x12*\n" +
-	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\x12)\n" +
-	"\x10compact_revision\x18\a \x01(\x03R\x0fcompactRevision\"\xbb\x01\n" +
+	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\x12#\n" +
+	"\rdeletes_until\x18\a \x01(\x03R\fdeletesUntil\"\xbb\x01\n" +
 	"\vApplication\x129\n" +
 	"\x06report\x18\x01 \x01(\v2!.datum.applications.ReportRequestR\x06report\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x12\n" +

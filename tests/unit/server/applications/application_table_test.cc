@@ -108,7 +108,7 @@ TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
   }
 }
 
-TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
+TEST(ApplicationTableTest, KnowsWhoMayLackADelete) {
   base::Random random(7);
   const auto any_key = [&] {
     std::string key(random.Below(5), 'a');
@@ -118,16 +118,16 @@ TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
   ApplicationTable table;
   std::map<std::string, ApplicationTable::Owner> owners;
   while (owners.size() < 40) owners[any_key()] = std::make_shared<LoneStream>();
-  const auto lacking_after = [&](int64_t compacted) {
+  const auto lacking = [&](int64_t until) {
     ListRequest request;
     request.set_range_end(std::string(1, '\0'));
-    request.set_compact_revision(compacted);
-    std::set<std::string> lacking;
+    request.set_deletes_until(until);
+    std::set<std::string> all;
     const auto list = table.List(request, {}, {});
     for (const auto& one : list.applications()) {
-      if (one.may_lack_delete()) lacking.insert(one.report().prefixes(0));
+      if (one.may_lack_delete()) all.insert(one.report().prefixes(0));
     }
-    return lacking;
+    return all;
   };
   for (int64_t revision = 2; revision < 500; ++revision) {
     const std::string key = any_key();
@@ -139,7 +139,7 @@ TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
       table.Set(owner, entry);
       if (key.starts_with(prefix)) followers.insert(prefix);
     }
-    ASSERT_EQ(lacking_after(revision).size(), owners.size()) << "the member is behind";
+    ASSERT_EQ(lacking(revision).size(), owners.size()) << "the member is behind";
     const auto count_keys = [&](const std::set<std::string>& with_one_less) {
       const auto look_up = [&](const std::string& prefix, LastChange* known) {
         const int64_t before = known->seen_at == 0 ? 1000 : known->keys;
@@ -150,7 +150,7 @@ TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
     };
     if (revision > 2 && random.Below(4) == 0) {
       table.OnInstalled(revision);
-      ASSERT_EQ(lacking_after(revision).size(), owners.size()) << "the member has not looked";
+      ASSERT_EQ(lacking(revision).size(), owners.size()) << "the member has not looked";
       count_keys(followers);
     } else {
       const std::string tombstone = store::RevisionKey({revision, 0});
@@ -158,8 +158,8 @@ TEST(ApplicationTableTest, KnowsWhoMayLackACompactedDelete) {
       table.OnCommit({&write, 1}, revision);
       count_keys({});
     }
-    ASSERT_EQ(lacking_after(revision), followers) << revision;
-    ASSERT_TRUE(lacking_after(revision - 1).empty());
+    ASSERT_EQ(lacking(revision), followers) << revision;
+    ASSERT_TRUE(lacking(revision - 1).empty());
   }
 }
 

@@ -40,12 +40,12 @@ TEST_F(VerdictsTest, ACanaryAloneHasNotJudgedTheStoredKeys) {
   EXPECT_EQ(verdicts_.Result().refused().count(), 1);
 }
 
-TEST_F(VerdictsTest, ALackingDeleteTakesAnAcceptanceBack) {
-  EXPECT_TRUE(EndsAt(1, Listed("id: 1 accepted_revision: 10")));
-  EXPECT_FALSE(EndsAt(2,
-                      "members { applications { may_lack_delete: true report { prefixes: '/a/' id: "
-                      "1 accepted_revision: 10 } } }"));
-  EXPECT_TRUE(EndsAt(3, Listed("id: 1 accepted_revision: 11")));
+TEST_F(VerdictsTest, ALackingDeleteIsAwaitedUntilAnyMemberListsItsAcceptance) {
+  const std::string lacking =
+      "members { applications { may_lack_delete: true "
+      "report { prefixes: '/a/' id: 1 accepted_revision: 10 } } }";
+  EXPECT_FALSE(EndsAt(1, lacking));
+  EXPECT_TRUE(EndsAt(2, Listed("id: 1 accepted_revision: 11") + lacking));
 }
 
 TEST_F(VerdictsTest, AnApplicationThatMovesIsStillHeard) {
