@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iostream>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "base/time.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/applications.h"
+#include "client/ctl/applications/later_changes.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/text.h"
 #include "server/applications/verdicts.h"
@@ -140,24 +140,6 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-// 0 if the history has none.
-absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
-  datum::config::HistoryRequest request;
-  request.set_key(PrefixOf(prefix).key());
-  request.set_range_end(PrefixOf(prefix).range_end());
-  request.mutable_at()->set_revision(at);
-  request.set_limit(1);
-  while (true) {
-    const auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
-    // A compaction has passed `at`.
-    if (absl::IsOutOfRange(page.status())) return 0;
-    RETURN_IF_ERROR(page.status());
-    if (!page->changes().empty()) return page->changes(0).mod_revision();
-    if (page->next().empty()) return 0;
-    request.set_page(page->next());
-  }
-}
-
 // The cluster judges and undoes a change. This class does so where the cluster cannot: before
 // format 7, beyond its bounds, and if there is nothing to write.
 class Waiter {
@@ -178,7 +160,7 @@ class Waiter {
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
-    if (judged.ok()) return written == 0 ? judged : CheckNotReplaced(written);
+    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, listing_);
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
                                              ". An earlier run has written these keys. "
@@ -295,28 +277,6 @@ class Waiter {
     Verdict verdict = verdicts.Result();
     verdict.set_is_late(!is_done);
     return Announce(command_, verdict, polled);
-  }
-
-  // An application may skip a revision. That it has accepted a later one says nothing about values
-  // which that one has replaced.
-  absl::Status CheckNotReplaced(int64_t written) const {
-    std::vector<std::string> keys = plan_.Keys(Plan::kChanged);
-    const std::set<std::string> changed(keys.begin(), keys.end());
-    const auto read = [&] {
-      return ReadPrefix(*command_.client, plan_.prefix(), std::nullopt,
-                        [&](const auto& datum) { return changed.contains(datum.key()); });
-    };
-    ASSIGN_OR_RETURN(const KeysAtMoment now, WhileBusy(absl::Seconds(1), read));
-    std::vector<std::string> deleted = plan_.Keys(Plan::kDeleted);
-    std::ranges::sort(deleted);
-    std::erase_if(keys, [&](const std::string& key) {
-      const datum::config::Change* const datum = now.Find(key);
-      return datum == nullptr ? std::ranges::binary_search(deleted, key)
-                              : datum->mod_revision() == written;
-    });
-    if (keys.empty()) return absl::OkStatus();
-    return absl::AbortedError("somebody has changed " + Examples(keys) +
-                              " again, so the applications may have accepted only that");
   }
 
   std::string Undo(int64_t written) {

@@ -15,6 +15,11 @@ import (
 	"datum.dev/tests/must"
 )
 
+// refusesWhenOpen is a check that accepts only the value "good" of the key a, and hangs until the gate exists.
+func refusesWhenOpen(gate string) string {
+	return `--check=grep -q good "$DATUM_DIR/a" || { until [ -e ` + gate + ` ]; do sleep .1; done; false; }`
+}
+
 func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
@@ -110,6 +115,31 @@ func TestASecondRunRemembersARefuserThatStopsDuringItsLookUps(t *testing.T) {
 	again.await("Refused by d")
 }
 
+func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
+	t.Parallel()
+	for name, bad := range map[string]files{"put": {"a": "bad", "b": "1"}, "delete": {"b": "1"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/a", "good", "/p/b", "1")
+			gate := t.TempDir() + "/open"
+			start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate))).await("Switched")
+			r.awaitTriers("/p/", 1)
+			words := []string{"apply", folder(t, bad), "--prefix=/p", "--prune", "--rollback-on-refusal", "--wait-timeout=5m"}
+			first := start(t, r.command(words...))
+			first.await("Written")
+			second := start(t, r.command(words...))
+			second.await("Nothing was written")
+			// So it misses the refusal.
+			signalAll([]*program{second}, syscall.SIGSTOP)
+			must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+			first.await("It was rolled back")
+			signalAll([]*program{second}, syscall.SIGCONT)
+			second.await(`somebody has changed 1 key ("/p/a") again`)
+		})
+	}
+}
+
 func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
@@ -140,9 +170,8 @@ func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T)
 		r.ctl(strings.Fields(line)...)
 	}
 	gate := t.TempDir() + "/open"
-	check := `--check=grep -q good "$DATUM_DIR/a" || { until [ -e ` + gate + ` ]; do sleep .1; done; false; }`
 	r.flags = []string{"--user=app:app"}
-	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", check)).await("Switched")
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate))).await("Switched")
 	r.awaitApplications("/p/", 1)
 	r.flags = []string{"--user=root:old"}
 	apply := start(t, r.command("apply", folder(t, files{"a": "bad"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// later_changes.h: finds the keys of a plan that have changed during its wait. An application may
+// skip a revision. That it has accepted a later one says nothing about the values in between.
+//
+// Threads: the main thread. Errors: as in client/client.h.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "client/ctl/configuration/plan.h"
+#include "proto/applications.pb.h"
+
+namespace client {
+
+// The last change of the prefix up to revision `at`. 0 if the history has none.
+absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at);
+
+// `written` is 0 if the plan has no change. `listing` is from before the wait. Errors: Aborted if a
+// key has changed that the plan has written, or whose state an application had not accepted yet.
+absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
+                              const datum::applications::ListResponse& listing);
+
+}  // namespace client
