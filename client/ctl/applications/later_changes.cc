@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
+#include <string>
 #include <vector>
 
 #include "base/status.h"
@@ -22,9 +22,10 @@ absl::StatusOr<Revisions> ReadRevisions(const Client& client, const Plan& plan) 
   Revisions all;
   for (const std::string& key : plan.Keys(Plan::kAll)) all[key] = 0;
   const auto note = [&](const datum::config::Change& datum) {
-    if (all.contains(datum.key()) || (plan.owns_prefix() && datum.lease() == 0 &&
-                                      datum.mod_revision() > plan.present().revision &&
-                                      plan.present().Find(datum.key()) == nullptr))
+    const bool is_new = datum.mod_revision() > plan.present().revision &&
+                        plan.present().Find(datum.key()) == nullptr;
+    if (all.contains(datum.key()) ||
+        (is_new && plan.owns_prefix() && datum.lease() == 0 && !plan.Excludes(datum.key())))
       all[datum.key()] = datum.mod_revision();
     return false;
   };
@@ -32,39 +33,24 @@ absl::StatusOr<Revisions> ReadRevisions(const Client& client, const Plan& plan) 
   return all;
 }
 
-// True unless each follower of the key had a revision from `first` to `last`.
+// True if a follower of the key may not have had the key as the plan has found it.
 bool WasAwaited(const datum::applications::ListResponse& listing, const std::string& key,
-                int64_t first, int64_t last) {
+                const KeysAtMoment& planned) {
+  const datum::config::Change* const datum = planned.Find(key);
   const auto is_above = [&](const std::string& prefix) { return key.starts_with(prefix); };
   for (const auto& member : listing.members()) {
     for (const auto& application : member.applications()) {
       const int64_t accepted = application.report().accepted_revision();
-      if ((accepted < first || accepted > last) &&
-          std::ranges::any_of(application.report().prefixes(), is_above))
-        return true;
+      const bool lacks = datum == nullptr
+                             ? application.may_lack_delete()
+                             : accepted < datum->mod_revision() || accepted > planned.revision;
+      if (lacks && std::ranges::any_of(application.report().prefixes(), is_above)) return true;
     }
   }
   return false;
 }
 
 }  // namespace
-
-absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
-  datum::config::HistoryRequest request;
-  request.set_key(PrefixOf(prefix).key());
-  request.set_range_end(PrefixOf(prefix).range_end());
-  request.mutable_at()->set_revision(at);
-  request.set_limit(1);
-  while (true) {
-    const auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
-    // A compaction has passed `at`.
-    if (absl::IsOutOfRange(page.status())) return 0;
-    RETURN_IF_ERROR(page.status());
-    if (!page->changes().empty()) return page->changes(0).mod_revision();
-    if (page->next().empty()) return 0;
-    request.set_page(page->next());
-  }
-}
 
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
                               const datum::applications::ListResponse& listing) {
@@ -73,9 +59,7 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
   Revisions own;
   for (const std::string& key : plan.Keys(Plan::kChanged)) own[key] = written;
   for (const std::string& key : plan.Keys(Plan::kDeleted)) own[key] = 0;
-  const int64_t planned_at = plan.present().revision;
   std::vector<std::string> replaced;
-  std::set<int64_t> creations;
   for (const auto& [key, revision] : now) {
     if (own.contains(key)) {
       if (revision != own[key]) replaced.push_back(key);
@@ -83,13 +67,8 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
     }
     // An earlier run may have written the key, and the cluster may have undone that run.
     const datum::config::Change* const datum = plan.present().Find(key);
-    int64_t changed_at = datum == nullptr ? 0 : datum->mod_revision();
-    if (revision == changed_at) continue;
-    // One key shows if a revision undoes a delete.
-    if (datum == nullptr && creations.insert(revision).second) {
-      ASSIGN_OR_RETURN(changed_at, LastChangeOf(client, key, planned_at));
-    }
-    if (changed_at != 0 && WasAwaited(listing, key, changed_at, planned_at))
+    if (revision != (datum == nullptr ? 0 : datum->mod_revision()) &&
+        WasAwaited(listing, key, plan.present()))
       replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();

@@ -8,18 +8,15 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "client/ctl/configuration/plan.h"
 #include "proto/applications.pb.h"
 
 namespace client {
 
-// The last change of the prefix up to revision `at`. 0 if the history has none.
-absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at);
-
-// `written` is 0 if the plan has no change. `listing` is from before the wait. Errors: Aborted if a
-// key has changed that the plan has written, or whose state an application had not accepted yet.
+// `written` is 0 if the plan has no change. `listing` is from before the wait, and has
+// `may_lack_delete`. Errors: Aborted if a key has changed that the plan has written, or whose state
+// an application had not accepted yet.
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
                               const datum::applications::ListResponse& listing);
 

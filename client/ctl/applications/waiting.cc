@@ -140,6 +140,24 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
+// 0 if the history has none.
+absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
+  datum::config::HistoryRequest request;
+  request.set_key(PrefixOf(prefix).key());
+  request.set_range_end(PrefixOf(prefix).range_end());
+  request.mutable_at()->set_revision(at);
+  request.set_limit(1);
+  while (true) {
+    const auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
+    // A compaction has passed `at`.
+    if (absl::IsOutOfRange(page.status())) return 0;
+    RETURN_IF_ERROR(page.status());
+    if (!page->changes().empty()) return page->changes(0).mod_revision();
+    if (page->next().empty()) return 0;
+    request.set_page(page->next());
+  }
+}
+
 // The cluster judges and undoes a change. This class does so where the cluster cannot: before
 // format 7, beyond its bounds, and if there is nothing to write.
 class Waiter {
@@ -155,7 +173,11 @@ class Waiter {
     ASSIGN_OR_RETURN(const int64_t written, plan_.Run(command_, message, asks));
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
-    if (plan_.proposal().id() != 0) return AwaitProposal(command_, plan_.proposal());
+    if (plan_.proposal().id() != 0) {
+      RETURN_IF_ERROR(AwaitProposal(command_, plan_.proposal()));
+      return written == 0 ? absl::OkStatus()
+                          : CheckNotReplaced(*command_.client, plan_, written, listing_);
+    }
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
@@ -177,8 +199,8 @@ class Waiter {
  private:
   // One that the change kills is then missed, and does not just drop out of the list.
   absl::Status MeetApplications() {
-    ASSIGN_OR_RETURN(listing_,
-                     ListApplications(*command_.client, plan_.prefix(), 0, deletes_until_));
+    ASSIGN_OR_RETURN(
+        listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -206,7 +228,7 @@ class Waiter {
   absl::Status FindLastChanges(const ListResponse& listing) {
     if (deletes_until_ == 0) return absl::OkStatus();
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
-      if (plan_.ExcludesAllOf(prefix)) continue;
+      if (plan_.Excludes(prefix.substr(0, prefix.rfind('/') + 1))) continue;
       if (!last_changes_.contains(prefix)) {
         ASSIGN_OR_RETURN(last_changes_[prefix],
                          LastChangeOf(*command_.client, prefix, deletes_until_));

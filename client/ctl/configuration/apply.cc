@@ -110,7 +110,7 @@ Exit RunApply(Command* command) {
   });
   RETURN_IF_ERROR(present.status());
   Plan plan(prefix, &*present, /*owns_prefix=*/wanted.prune);
-  plan.ExcludeFolders([&](const auto& name) { return read.ExcludesAllIn(name); });
+  plan.Exclude([&](const auto& name) { return read.ExcludesAllOf(name); });
   for (const auto& [key, datum] : present->datums) {
     if (files->contains(key.substr(prefix.size()))) continue;
     if (read.Excludes(key.substr(prefix.size()))) {

@@ -37,7 +37,7 @@ Exit RunCopy(Command* command) {
   const Patterns excluded(wanted.excluded);
   const auto has_lease = [](const auto* datum) { return datum != nullptr && datum->lease() != 0; };
   Plan plan(to, &present, /*owns_prefix=*/wanted.prune);
-  plan.ExcludeFolders([&](const auto& name) { return excluded.MatchAllIn(name); });
+  plan.Exclude([&](const auto& name) { return excluded.MatchAllOf(name); });
   for (const std::string& name : names) {
     const datum::config::Change* const original = source.Find(from + name);
     if (excluded.Match(name)) {

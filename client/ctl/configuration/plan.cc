@@ -93,12 +93,6 @@ void Plan::Skip(const std::string& key, std::string reason) {
   lines_[key] = {"skip", std::move(reason)};
 }
 
-bool Plan::ExcludesAllOf(const std::string& inner_prefix) const {
-  const std::string name = inner_prefix.substr(prefix().size());
-  const size_t end = name.rfind('/');
-  return is_excluded_ && end != std::string::npos && is_excluded_(name.substr(0, end));
-}
-
 std::vector<std::string> Plan::Keys(Which which) const {
   std::vector<std::string> keys;
   for (const Edit& edit : request_.edits()) {

@@ -30,11 +30,15 @@ class Plan {
   void Add(datum::config::Edit edit, std::string note = "");
   void Delete(const std::string& key);
   void Skip(const std::string& key, std::string reason);
-  // `is_excluded` gets the name of a folder below the prefix. What it uses must outlive this.
-  void ExcludeFolders(std::function<bool(const std::string& name)> is_excluded) {
+  // `is_excluded` gets a name as Patterns::MatchAllOf does. What it uses must outlive this.
+  void Exclude(std::function<bool(const std::string& name)> is_excluded) {
     is_excluded_ = std::move(is_excluded);
   }
-  bool ExcludesAllOf(const std::string& inner_prefix) const;
+  // With a slash at its end, `key` stands for all keys that begin with it.
+  bool Excludes(const std::string& key) const {
+    return is_excluded_ && key.size() > prefix().size() &&
+           is_excluded_(key.substr(prefix().size()));
+  }
 
   enum Which { kDeleted, kChanged, kAll };
   // Skipped keys are not among them.

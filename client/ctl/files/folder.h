@@ -44,8 +44,8 @@ struct Folder {
   bool Excludes(const std::string& name, bool is_folder = false) const {
     return excluded_by_flags.Match(name, is_folder) || excluded_by_files.Match(name, is_folder);
   }
-  bool ExcludesAllIn(const std::string& folder) const {
-    return excluded_by_flags.MatchAllIn(folder) || excluded_by_files.MatchAllIn(folder);
+  bool ExcludesAllOf(const std::string& name) const {
+    return excluded_by_flags.MatchAllOf(name) || excluded_by_files.MatchAllOf(name);
   }
 };
 

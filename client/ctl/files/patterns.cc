@@ -78,10 +78,11 @@ bool Patterns::Match(const std::string& name, bool is_folder) const {
   return MatchItself(name, is_folder);
 }
 
-bool Patterns::MatchAllIn(const std::string& folder) const {
+bool Patterns::MatchAllOf(const std::string& name) const {
+  if (!name.ends_with('/')) return Match(name);
   // Only stars fit the empty name, and they fit all others too.
-  return Match(folder, /*is_folder=*/true) ||
-         (Match(folder + "/") && std::ranges::none_of(patterns_, &Pattern::is_negated));
+  return Match(name.substr(0, name.size() - 1), /*is_folder=*/true) ||
+         (Match(name) && std::ranges::none_of(patterns_, &Pattern::is_negated));
 }
 
 bool Patterns::MatchItself(const std::string& name, bool is_folder) const {

@@ -25,8 +25,8 @@ class Patterns {
 
   // True if the last pattern that fits the name has no "!", or if that holds for a folder above it.
   bool Match(const std::string& name, bool is_folder = false) const;
-  // True only if each possible name in the folder matches.
-  bool MatchAllIn(const std::string& folder) const;
+  // The same, but a name with a slash at its end matches only if all names in that folder do.
+  bool MatchAllOf(const std::string& name) const;
 
  private:
   struct Pattern {

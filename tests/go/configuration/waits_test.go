@@ -140,6 +140,23 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 	}
 }
 
+func TestAnExcludedKeyMayReturnDuringAWait(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1", "/p/a.lock", "")
+	gate := t.TempDir() + "/open"
+	check := `--check=[ -e "$DATUM_DIR/a.lock" ] || until [ -e ` + gate + ` ]; do sleep .1; done`
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", check)).await("Switched")
+	r.awaitTriers("/p/", 1)
+	r.ctl("del", "/p/a.lock")
+	apply := r.command("apply", folder(t, files{"a": "2"}), "--prefix=/p", "--prune", "--exclude=*.lock", "--wait", "--wait-timeout=5m")
+	running := start(t, exec.Command("sh", append([]string{"-c", `"$@"; echo "exit code $?"`, "sh"}, apply.Args...)...))
+	running.await("Written")
+	r.write("/p/a.lock", "")
+	must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+	running.await("exit code 0")
+}
+
 func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
