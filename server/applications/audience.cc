@@ -100,10 +100,10 @@ std::string Audience::LackOf(const Untried& untried) const {
 }
 
 Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
-  // Those in trouble would fail or hold up a good change.
+  // Those in trouble would fail or hold up a good change. A returning canary keeps its place, so
+  // that a retry of a bad value reaches no other instance.
   const auto has_trouble = [](const Report* one) {
-    return one->accepted_revision() == 0 || one->refused_revision() != 0 ||
-           !one->needs_restart().empty();
+    return one->refused_revision() != 0 || !one->needs_restart().empty();
   };
   // FindUntried does not ask for a program with one instance.
   const auto sizes = TriersByProgram(others);

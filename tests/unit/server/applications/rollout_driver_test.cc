@@ -253,6 +253,19 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   EXPECT_EQ(lack({}, {all[2]}), R"(no instance of "web" has tried it)");
 }
 
+TEST(AudienceTest, ARetryChoosesTheCanaryThatIsStillReturning) {
+  std::vector<ReportRequest> fleet(3);
+  Audience::Reports all;
+  for (ReportRequest& one : fleet) {
+    one.set_id(all.size());
+    one.set_tries(true);
+    all.push_back(&one);
+  }
+  fleet[0].set_refused_revision(2);
+  fleet[2].set_accepted_revision(2);
+  EXPECT_EQ(Audience({"a"}).Order(all, {}), (Audience::Reports{all[1], all[2], all[0]}));
+}
+
 TEST(AudienceTest, AProgramIsStartingUntilItJudgesItsKeys) {
   ReportRequest canary;
   canary.set_name("web@1");
