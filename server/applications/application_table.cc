@@ -29,6 +29,18 @@ bool IsSilent(const ApplicationTable::Entry& entry, base::TimePoint now) {
   return now - entry.heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX});
 }
 
+// A canary that has not reported its return may still use the values of an ended rollout.
+std::shared_ptr<const ApplicationTable::Entry> WithoutDoubtfulAcceptance(
+    std::shared_ptr<const ApplicationTable::Entry> entry, const store::PolicyState& policy) {
+  const ReportRequest& report = entry->application.report();
+  if (report.rollout() == 0) return entry;
+  const store::ProposalRecord* const record = policy.FindProposal(report.rollout());
+  if (record != nullptr && store::IsRolling(record->proposal())) return entry;
+  const auto copy = std::make_shared<ApplicationTable::Entry>(*entry);
+  copy->application.mutable_report()->clear_accepted_revision();
+  return copy;
+}
+
 // Visits the values of those keys of the map with which `key` begins.
 void ForEachPrefixOf(auto& by_prefix, std::string_view key, const auto& visit) {
   for (auto place = by_prefix.upper_bound(key); place != by_prefix.begin();) {
@@ -85,6 +97,18 @@ void ApplicationTable::Set(const Owner& owner, Entry entry) {
   for (const std::string& prefix : shared->application.report().prefixes()) {
     by_prefix_[prefix].entries.insert(&place->second);
   }
+}
+
+void ApplicationTable::NoteTrial(const Owner& owner, int64_t rollout) {
+  const std::lock_guard lock(mutex_);
+  const auto place = entries_.find(owner);
+  if (place == entries_.end()) return;
+  const auto copy = std::make_shared<Entry>(*place->second);
+  ReportRequest& report = *copy->application.mutable_report();
+  report.set_rollout(rollout);
+  report.clear_tried_ms();
+  report.clear_trial_failure();
+  place->second = copy;
 }
 
 void ApplicationTable::Remove(const Owner& owner, int64_t revision) {
@@ -189,6 +213,7 @@ std::vector<std::shared_ptr<const ApplicationTable::Entry>> ApplicationTable::Fi
 }
 
 MemberApplications ApplicationTable::List(const ListRequest& request, const store::AuthView& rights,
+                                          const store::PolicyState& policy,
                                           base::TimePoint now) const {
   std::vector<std::shared_ptr<const Entry>> found = Find(request);
   std::ranges::sort(found, {}, [](const std::shared_ptr<const Entry>& entry) {
@@ -202,7 +227,8 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   MemberApplications list;
   if (request.connected_at() > 0 || request.with_ended_trials()) ListDeparted(request, now, &list);
   size_t bytes = 0;
-  for (const auto& entry : found) {
+  for (auto& entry : found) {
+    entry = WithoutDoubtfulAcceptance(std::move(entry), policy);
     const ReportRequest& report = entry->application.report();
     if (IsSilent(*entry, now) ||
         !CheckPrefixes(store::Access(rights, entry->caller), report).ok()) {
@@ -233,12 +259,15 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   return list;
 }
 
-ApplicationTable::Counts ApplicationTable::Count(const LookUp& look_up, base::TimePoint now) {
+ApplicationTable::Counts ApplicationTable::Count(const LookUp& look_up,
+                                                 const store::PolicyState& policy,
+                                                 base::TimePoint now) {
   Counts counts = {
       {"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}, {"unknown", 0}};
   std::map<std::string, std::optional<int64_t>> changed_at;
-  for (const auto& [owner, entry] : All()) {
+  for (auto& [owner, entry] : All()) {
     if (IsSilent(*entry, now)) continue;
+    entry = WithoutDoubtfulAcceptance(std::move(entry), policy);
     const ReportRequest& report = entry->application.report();
     bool is_unknown = false;
     bool lags = report.accepted_revision() == 0;

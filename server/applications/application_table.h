@@ -26,6 +26,7 @@
 #include "server/applications/last_change.h"
 #include "store/auth/auth_view.h"
 #include "store/engine/engine.h"
+#include "store/policy/policy_state.h"
 
 namespace server {
 
@@ -60,6 +61,8 @@ class ApplicationTable {
 
   // Requires: all entries of an owner have the same prefixes.
   void Set(const Owner& owner, Entry entry);
+  // The last report of the owner then names this rollout, until its next one.
+  void NoteTrial(const Owner& owner, int64_t rollout);
   // `revision` is that of the store.
   void Remove(const Owner& owner, int64_t revision = 0);
   std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
@@ -70,9 +73,10 @@ class ApplicationTable {
   // Leaves out those who are silent, or have lost the right to read their keys.
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
                                                const store::AuthView& rights,
+                                               const store::PolicyState& policy,
                                                base::TimePoint now) const;
   // Leaves out those who are silent. It asks once for each prefix.
-  Counts Count(const LookUp& look_up, base::TimePoint now);
+  Counts Count(const LookUp& look_up, const store::PolicyState& policy, base::TimePoint now);
 
  private:
   struct Departure {

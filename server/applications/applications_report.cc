@@ -32,6 +32,17 @@ constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
 // An application leaves a silent member after 5 s.
 constexpr base::Duration kRemovedTime = std::chrono::seconds(7) + kCountPause;
 
+// Empty if the state is lost.
+std::shared_ptr<const store::PolicyState> PolicyOf(const State& state) {
+  auto policy = std::make_shared<const store::PolicyState>();
+  const auto take = [&](const std::shared_ptr<const store::View>& view) {
+    policy = view->policy;
+    return absl::OkStatus();
+  };
+  state.WithView(take).IgnoreError();
+  return policy;
+}
+
 // The reports of one application.
 class ReportCall final : public rpc::StreamHandler {
  public:
@@ -70,6 +81,7 @@ class ReportCall final : public rpc::StreamHandler {
     report->set_refused_revision(sent.refused_revision());
     report->set_refusal(base::AsUtf8(sent.refusal(), ReportRequest::REFUSAL_BYTES_MAX));
     report->set_needs_restart(base::AsUtf8(sent.needs_restart(), ReportRequest::REFUSAL_BYTES_MAX));
+    report->set_had_keys(sent.had_keys());
     RETURN_IF_ERROR(TakeTrial(sent, report));
     entry_.heard_at = gate_->Now();
     table_->Set(stream_, entry_);
@@ -194,7 +206,7 @@ base::Duration ApplicationsReport::Recount() {
     };
     return !is_late() && state_->WithView(read).ok();
   };
-  ApplicationTable::Counts counts = table_->Count(look_up, began);
+  ApplicationTable::Counts counts = table_->Count(look_up, *PolicyOf(*state_), began);
   const auto members = state_->membership().members;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, member] : members) members_seen_at_[id] = began;
@@ -245,7 +257,8 @@ void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,
 void ApplicationsReport::ListOwn(const std::string& question, const rpc::UnaryDone& done) const {
   const absl::StatusOr<ListRequest> request = rpc::Decode<ListRequest>(question);
   if (!request.ok()) return done(request.status(), "");
-  rpc::Reply(done, absl::OkStatus(), table_->List(*request, *state_->auth(), gate_->Now()));
+  rpc::Reply(done, absl::OkStatus(),
+             table_->List(*request, *state_->auth(), *PolicyOf(*state_), gate_->Now()));
 }
 
 }  // namespace server

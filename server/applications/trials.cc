@@ -94,6 +94,8 @@ absl::StatusOr<bool> Trials::Send() {
     if (is_canary && (is_new || last != canary->second))
       due[canary->second].emplace_back(call, &report);
     if (is_canary || last == 0) continue;
+    // The values may have frozen the canary before it could report them.
+    if (report.rollout() != last) table_.NoteTrial(call, last);
     call->Write(EndOfTrial(view->policy->FindProposal(last)));
     sent_[call] = 0;
   }

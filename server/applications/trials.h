@@ -21,7 +21,7 @@ namespace server {
 class Trials {
  public:
   // All must outlive this.
-  Trials(const Gate* gate, const State* state, const ApplicationTable* table)
+  Trials(const Gate* gate, const State* state, ApplicationTable* table)
       : gate_(*gate), state_(*state), table_(*table) {}
   ~Trials() { Stop(); }
 
@@ -36,7 +36,7 @@ class Trials {
 
   const Gate& gate_;
   const State& state_;
-  const ApplicationTable& table_;
+  ApplicationTable& table_;
   // The rollout of the last Trial on each call that has got one.
   std::map<ApplicationTable::Owner, int64_t> sent_;
   base::BatchQueue<int> wakes_;

@@ -50,6 +50,12 @@ Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
   report_.mutable_labels()->Assign(wanted.labels.begin(), wanted.labels.end());
 }
 
+bool Installer::NoteKeys(const KeysAtMoment& keys) {
+  if (report_.had_keys() || (keys.datums.empty() && folder_.Current().empty())) return false;
+  report_.set_had_keys(true);
+  return true;
+}
+
 void Installer::Take(KeysAtMoment keys) {
   if (trial_.has_value() && Try(keys)) {
     stored_ = std::move(keys);

@@ -35,6 +35,8 @@ class Installer {
   Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder);
 
   const datum::applications::ReportRequest& report() const { return report_; }
+  // Before Take, whose commands may hang. Returns true if it has changed the report.
+  bool NoteKeys(const KeysAtMoment& keys);
   bool WantsRetry() const { return clock_.Now() >= retry_at_; }
 
   void Take(KeysAtMoment keys);

@@ -14,9 +14,15 @@
 
 namespace client {
 
+// The error of a command whose write a restore has taken away. Its code is Aborted.
+absl::Status Restored();
+
+// Errors: Restored() if a key shows that another write has got the number `written`.
+absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t written);
+
 // `written` is 0 if the plan has no change. `listing` is from before the wait, and has
 // `may_lack_delete`. Errors: Aborted if a key has changed that the plan has written, or whose state
-// an application had not accepted yet.
+// an application had not accepted yet. Also those of CheckNotRestored.
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
                               const datum::applications::ListResponse& listing);
 

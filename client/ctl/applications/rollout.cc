@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/applications.h"
+#include "client/ctl/applications/later_changes.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
@@ -90,8 +91,7 @@ absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
                      return ReadProgress(*command->client, written.id());
                    }));
   const Proposal& now = shown.proposal();
-  if (now.digest() != written.digest() || now.revision() != written.revision())
-    return absl::AbortedError("the cluster was restored, and no longer has this revision");
+  if (now.digest() != written.digest() || now.revision() != written.revision()) return Restored();
   return now.reason().empty() ? absl::OkStatus() : absl::AbortedError(now.reason());
 }
 

@@ -79,6 +79,8 @@ class SyncLoop {
       ASSIGN_OR_RETURN(KeysAtMoment keys, ReadCurrent(*client, prefix_));
       has_read_ = true;
       const int64_t revision = keys.revision;
+      if (installer_.NoteKeys(keys) && subscription != nullptr)
+        subscription->Report(installer_.report());
       if (subscription == nullptr) {
         ASSIGN_OR_RETURN(subscription, Subscription::Open(*client, installer_.report(), revision));
       }
@@ -96,7 +98,11 @@ class SyncLoop {
         installer_.LeaveTrial();
         changed = true;
       }
-      if (auto trial = subscription->TakeTrial()) installer_.SetTrial(*std::move(trial));
+      if (auto trial = subscription->TakeTrial()) {
+        installer_.SetTrial(*std::move(trial));
+        // The commands may hang with the values of the trial.
+        subscription->Report(installer_.report());
+      }
     }
     if (subscription != nullptr) subscription->SayStop();
     return absl::OkStatus();

@@ -126,14 +126,17 @@ std::string FateOf(const Command& command, const Outcome& outcome) {
   });
 }
 
-// The parts of `outer` that the applications follow. True if one of them has ever accepted keys.
+// The parts of `outer` that the applications follow. True if one of them has had keys.
 std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
   std::map<std::string, bool> all;
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.applications()) {
-      for (const std::string& prefix : application.report().prefixes()) {
+      const datum::applications::ReportRequest& report = application.report();
+      // Datum 0.3 reports only the acceptance.
+      const bool had_keys = report.had_keys() || report.accepted_revision() > 0;
+      for (const std::string& prefix : report.prefixes()) {
         if (prefix.starts_with(outer) || outer.starts_with(prefix))
-          all[std::max(prefix, outer)] |= application.report().accepted_revision() > 0;
+          all[std::max(prefix, outer)] |= had_keys;
       }
     }
   }
@@ -188,9 +191,13 @@ class Waiter {
                                              ". An earlier run has written these keys. "
                                              "`datumctl rollback --undo` takes a revision back"));
     }
+    const absl::Status is_own = absl::IsAborted(judged)
+                                    ? CheckNotRestored(*command_.client, plan_, written)
+                                    : absl::OkStatus();
+    if (is_own == Restored()) return is_own;
     const bool undoes =
         absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
-    const std::string fate = undoes                ? Undo(written)
+    const std::string fate = undoes                ? Undo(written, is_own)
                              : MayBeUndone(judged) ? "The cluster may still roll it back"
                                                    : FateOf(command_, outcome);
     return absl::AbortedError(absl::StrCat(judged.message(), ". ", fate));
@@ -301,10 +308,11 @@ class Waiter {
     return Announce(command_, verdict, polled);
   }
 
-  std::string Undo(int64_t written) {
+  std::string Undo(int64_t written, const absl::Status& is_own) {
     const std::string message = store::MessageOfUndo(written);
-    const auto undone =
-        WhileBusy(absl::Seconds(1), [&] { return plan_.Undo(*command_.client, written, message); });
+    const auto undone = !is_own.ok() ? is_own : WhileBusy(absl::Seconds(1), [&] {
+      return plan_.Undo(*command_.client, written, message);
+    });
     if (!undone.ok()) return absl::StrCat("The rollback has failed: ", undone.status().message());
     return AnnounceUndo(command_, *undone, [&] { return Await(*undone); });
   }

@@ -38,6 +38,7 @@ Exit RunCopy(Command* command) {
   const auto has_lease = [](const auto* datum) { return datum != nullptr && datum->lease() != 0; };
   Plan plan(to, &present, /*owns_prefix=*/wanted.prune);
   plan.Exclude([&](const auto& name) { return excluded.MatchAllOf(name); });
+  plan.SpareLeases();
   for (const std::string& name : names) {
     const datum::config::Change* const original = source.Find(from + name);
     if (excluded.Match(name)) {

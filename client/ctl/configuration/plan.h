@@ -40,9 +40,14 @@ class Plan {
            is_excluded_(key.substr(prefix().size()));
   }
 
+  // The command neither writes nor deletes a key with a lease.
+  void SpareLeases() { spares_leases_ = true; }
+  bool spares_leases() const { return spares_leases_; }
+
   enum Which { kDeleted, kChanged, kAll };
   // Skipped keys are not among them.
   std::vector<std::string> Keys(Which which) const;
+  const auto& edits() const { return request_.edits(); }
   const std::string& prefix() const { return request_.prefix(); }
   bool owns_prefix() const { return request_.unchanged_since() != 0; }
   const KeysAtMoment& present() const { return present_; }
@@ -80,6 +85,7 @@ class Plan {
   // By key. Unchanged keys have none.
   std::map<std::string, Line> lines_;
   std::function<bool(const std::string& name)> is_excluded_;
+  bool spares_leases_ = false;
   Surprises surprises_;
   datum::policy::Proposal proposal_;
   int writes_ = 0;

@@ -158,6 +158,8 @@ type ReportRequest struct {
 	Refusal         string `protobuf:"bytes,6,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The accepted settings that it will use only after a restart, with ", " between their names.
 	NeedsRestart string `protobuf:"bytes,7,opt,name=needs_restart,json=needsRestart,proto3" json:"needs_restart,omitempty"`
+	// It has had a key, also from a cache or a trial. So it may still use a deleted one.
+	HadKeys bool `protobuf:"varint,15,opt,name=had_keys,json=hadKeys,proto3" json:"had_keys,omitempty"`
 	// It takes part in rollouts.
 	Tries bool `protobuf:"varint,8,opt,name=tries,proto3" json:"tries,omitempty"`
 	// Each is like "zone=a".
@@ -254,6 +256,13 @@ func (x *ReportRequest) GetNeedsRestart() string {
 		return x.NeedsRestart
 	}
 	return ""
+}
+
+func (x *ReportRequest) GetHadKeys() bool {
+	if x != nil {
+		return x.HadKeys
+	}
+	return false
 }
 
 func (x *ReportRequest) GetTries() bool {
@@ -831,7 +840,7 @@ var File_proto_applications_proto protoreflect.FileDescriptor
 
 const file_proto_applications_proto_rawDesc = "" +
 	"\n" +
-	"\x18proto/applications.proto\x12\x12datum.applications\"\xcc\x04\n" +
+	"\x18proto/applications.proto\x12\x12datum.applications\"\xe7\x04\n" +
 	"\rReportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -839,7 +848,8 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\x11accepted_revision\x18\x04 \x01(\x03R\x10acceptedRevision\x12)\n" +
 	"\x10refused_revision\x18\x05 \x01(\x03R\x0frefusedRevision\x12\x18\n" +
 	"\arefusal\x18\x06 \x01(\tR\arefusal\x12#\n" +
-	"\rneeds_restart\x18\a \x01(\tR\fneedsRestart\x12\x14\n" +
+	"\rneeds_restart\x18\a \x01(\tR\fneedsRestart\x12\x19\n" +
+	"\bhad_keys\x18\x0f \x01(\bR\ahadKeys\x12\x14\n" +
 	"\x05tries\x18\b \x01(\bR\x05tries\x12\x16\n" +
 	"\x06labels\x18\t \x03(\tR\x06labels\x12\x1b\n" +
 	"\tread_keys\x18\n" +

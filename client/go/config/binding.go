@@ -97,7 +97,10 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	}
 	c.unsaved, c.refusal = nil, errors.Join(c.refusal, last)
 	c.reporter.judge(c.View(), c.refusal)
-	found, err := c.cache.fallBack(func(view *View) bool { return update(view) == nil })
+	found, err := c.cache.fallBack(func(view *View) bool {
+		c.reporter.noteView(view)
+		return update(view) == nil
+	})
 	if err != nil {
 		c.options.OnError(err)
 	}

@@ -156,6 +156,7 @@ func (c *Config) useCacheFile() {
 	view, err := c.cache.newest()
 	if view != nil {
 		view.reads = &c.reporter.reads
+		c.reporter.noteView(view)
 	}
 	c.stored.Store(view)
 	c.view.Store(view)
@@ -219,6 +220,7 @@ func (c *Config) publish(stored *View, names []string) {
 func (c *Config) show(names []string) {
 	view := c.trial.over(c.stored.Load())
 	before := c.view.Swap(view)
+	c.reporter.noteView(view)
 	if before != nil && before.rollout != view.rollout {
 		names = append(differences(before.values, view.values), names...)
 		slices.Sort(names)

@@ -3,8 +3,10 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"datum.dev/client/go/applicationspb"
 )
@@ -89,6 +91,32 @@ func TestTheEndOfATrialTakesItsAcceptanceBack(t *testing.T) {
 	c.takeTrial(t.Context(), &applicationspb.Trial{})
 	if acceptedMeanwhile != 0 || c.reporter.report.AcceptedRevision != 2 {
 		t.Fatal(acceptedMeanwhile, c.reporter.report)
+	}
+}
+
+func TestTheReportSaysWhetherTheApplicationHadKeys(t *testing.T) {
+	c := newConfig(Options{})
+	for i, values := range []map[string]string{{}, {"a": ""}, {}} {
+		c.publish(&View{revision: int64(i + 1), values: values}, nil)
+		if c.reporter.report.HadKeys != (i > 0) {
+			t.Fatal(i, c.reporter.report)
+		}
+	}
+}
+
+func TestATrialIsReportedWhileACallbackRuns(t *testing.T) {
+	c := newConfig(Options{})
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	go c.takeTrial(t.Context(), &applicationspb.Trial{Rollout: 7})
+	select {
+	case <-c.reporter.changed:
+	case <-time.After(time.Minute):
+		t.Fatal("no report is due")
+	}
+	c.reporter.noteTrial(0, errors.New("of an earlier trial"))
+	if report := c.reporter.current(); report.Rollout != 7 || report.TrialFailure != "" {
+		t.Fatal(report)
 	}
 }
 

@@ -40,6 +40,8 @@ type reporter struct {
 
 	mutex  sync.Mutex
 	report *applicationspb.ReportRequest
+	// The rollout of a trial that waits for a long callback. It is loaded even if it ends meanwhile.
+	arrived int64
 	// Until then, no acceptance is sent.
 	acceptsFrom time.Time
 	// An application without any callback may have read its settings only at its start.
@@ -97,6 +99,15 @@ func (r *reporter) wake() {
 	}
 }
 
+func (r *reporter) noteView(view *View) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if !r.report.HadKeys && len(view.values) > 0 {
+		r.report.HadKeys = true
+		r.wake()
+	}
+}
+
 func (r *reporter) noteBinding() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -109,6 +120,22 @@ func (r *reporter) needsRestart(settings string) {
 	defer r.mutex.Unlock()
 	r.report.NeedsRestart = cut(settings, applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
 	r.wake()
+}
+
+func (r *reporter) noteArrival(id int64) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.arrived = id
+	r.wake()
+}
+
+// current needs the mutex.
+func (r *reporter) current() *applicationspb.ReportRequest {
+	report := proto.CloneOf(r.report)
+	if r.arrived != 0 && report.Rollout == 0 && report.TriedMs == 0 {
+		report.Rollout, report.TrialFailure = r.arrived, ""
+	}
+	return report
 }
 
 // noteRollout returns true if the application has failed its trial already.
@@ -187,7 +214,7 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take f
 	})
 	for ctx.Err() == nil {
 		r.mutex.Lock()
-		report, held := proto.CloneOf(r.report), time.Until(r.acceptsFrom)
+		report, held := r.current(), time.Until(r.acceptsFrom)
 		report.Tries = report.Tries && r.hasCallback && held <= 0
 		r.ended = ctx.Done()
 		r.mutex.Unlock()

@@ -48,6 +48,8 @@ func (t *trial) endsWith(stored *View, names []string) bool {
 
 // takeTrial does nothing after the end of the call, because a later call knows better.
 func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
+	c.reporter.noteArrival(sent.Rollout)
+	defer c.reporter.noteArrival(0)
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if call.Err() != nil || c.stored.Load() == nil || c.trial != nil && c.trial.rollout == sent.Rollout {

@@ -165,6 +165,15 @@ func TestAPersonSteersARollout(t *testing.T) {
 	}
 }
 
+// restore needs a member that is down.
+func (r *rig) restore(backup string, flags ...string) {
+	m := r.Member(0)
+	must.Succeed(r, m.Wipe())
+	r.ctl("snapshot", "restore", backup, "--name="+m.Name, "--data-dir="+m.DataDir(),
+		"--initial-cluster="+r.InitialCluster(), "--initial-advertise-peer-urls="+m.PeerURL)
+	must.Succeed(r, m.Restart(flags...))
+}
+
 func TestARestoredRolloutWaitsForAPerson(t *testing.T) {
 	t.Parallel()
 	for _, source := range []string{"backup", "archive"} {
@@ -189,11 +198,7 @@ func TestARestoredRolloutWaitsForAPerson(t *testing.T) {
 				f.ctl("snapshot", "save", home+"/backup")
 				f.killAll()
 				f.allHave("old")
-				m := f.Member(0)
-				must.Succeed(t, m.Wipe())
-				f.ctl("snapshot", "restore", home+"/backup", "--name="+m.Name, "--data-dir="+m.DataDir(),
-					"--initial-cluster="+f.InitialCluster(), "--initial-advertise-peer-urls="+m.PeerURL)
-				must.Succeed(t, m.Restart("--archive-url="))
+				f.restore(home+"/backup", "--archive-url=")
 			}
 			apply.await("the cluster was restored")
 			f.awaitTriers("/p/", 2)

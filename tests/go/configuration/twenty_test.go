@@ -160,7 +160,10 @@ func (p projects) tryInJava(t *testing.T) {
 	r := newRig(t, 1)
 	r.write("/t/plain/once", "old", "/t/plain/often", "old", "/t/binding/a", "old", "/t/listener/a", "old")
 	application := run(t, p.java, "java -cp 'lib/*:.' Trying "+r.Member(0).Endpoint(), nil)
-	r.awaitTriers("/t/", 6)
+	r.awaitTriers("/t/", 7)
+	if had := strings.Count(r.ctl("applications", "/t/", "-w", "json"), `"had_keys":true`); had != 3 {
+		t.Errorf("%d applications say that they had keys", had)
+	}
 	for i, key := range []string{"/t/many/k599", "/t/plain/once"} {
 		start(t, r.command("put", key, "new", "--rollout=1", "--bake=1ms")).await("needs a restart")
 		r.ctl("rollout", "abort", fmt.Sprint(i+1))
@@ -184,6 +187,14 @@ func (p projects) tryInJava(t *testing.T) {
 	start(t, r.command("put", "/t/empty/a", "first", "--rollout=1", "--bake=1ms")).await("needs a restart")
 	r.write("/t/empty/b", "the stored mend")
 	application.await("the stored mend")
+
+	r.ctl("rollout", "abort", "6")
+	r.write("/t/busy/a", "old", "/t/busy/b", "old")
+	application.await("busy hangs")
+	start(t, r.command("put", "/t/busy/a", "new", "--rollout=1"))
+	must.Happen(t, "the busy one reports its trial", func() bool {
+		return strings.Contains(r.ctl("applications", "/t/busy/", "-w", "json"), `"rollout":7`)
+	})
 }
 
 func (p projects) tryWithKoanf(t *testing.T) {

@@ -52,6 +52,33 @@ func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
 	r.has(r.says(0, again...), "accepted by 2 applications")
 }
 
+func TestASecondRunTellsAnEmptiedPrefixFromANewOne(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1", "/p/emptied/a", "1")
+	link := t.TempDir() + "/conf"
+	r.ctl("sync", link, "--prefix=/p/emptied", "--once")
+	r.ctl("del", "/p/emptied/a")
+	r.write("/other", "")
+	r.compact()
+	again := []string{"apply", folder(t, files{"a": "1"}), "--prefix=/p", "--prune", "--wait"}
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/new", "--name=new"))
+	r.awaitApplications("/p/", 1)
+	r.ctl(again...)
+	start(t, r.command("sync", link, "--prefix=/p/emptied", "--name=emptied"))
+	r.awaitTriers("/p/", 1)
+	r.has(r.says(1, again...), "Refused by emptied", "refused by 1 application")
+
+	r.write("/p/busy/a", "1")
+	gate := t.TempDir()
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/busy", "--name=busy", "--exec-timeout=5m", "--reload=while [ -e "+gate+" ]; do sleep .1; done"))
+	r.awaitApplications("/p/", 3)
+	r.ctl("del", "/p/busy/a")
+	r.write("/other", "")
+	r.compact()
+	r.has(r.says(1, append(again, "--exclude=emptied/", "--wait-timeout=2s")...), "No answer from busy")
+}
+
 func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3)
@@ -117,11 +144,14 @@ func TestASecondRunRemembersARefuserThatStopsDuringItsLookUps(t *testing.T) {
 
 func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 	t.Parallel()
-	for name, bad := range map[string]files{"put": {"a": "bad", "b": "1"}, "delete": {"b": "1"}} {
+	for name, bad := range map[string]files{"put": {"a": "bad", "b": "1"}, "delete": {"b": "1"}, "lease": {"b": "1"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, 1)
 			r.write("/p/a", "good", "/p/b", "1")
+			if name == "lease" {
+				r.ctl("put", "/p/a", "good", "--lease", strings.Fields(r.ctl("lease", "grant", "3600"))[1])
+			}
 			gate := t.TempDir() + "/open"
 			start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate))).await("Switched")
 			r.awaitTriers("/p/", 1)
@@ -138,6 +168,108 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 			second.await(`somebody has changed 1 key ("/p/a") again`)
 		})
 	}
+}
+
+func TestAWaitNoticesAnotherWriteWithItsNumber(t *testing.T) {
+	t.Parallel()
+	for _, theirs := range []string{"accepted", "refused"} {
+		t.Run(theirs, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/a", "old")
+			_, backup := r.backup()
+			gate := t.TempDir() + "/open"
+			check := `--check=! grep -q mine "$DATUM_DIR/a" || until [ -e ` + gate + ` ]; do sleep .1; done; ! grep refused "$DATUM_DIR/a"`
+			start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", check))
+			r.awaitTriers("/p/", 1)
+			apply := start(t, r.command("apply", folder(t, files{"a": "mine"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
+			apply.await("Written as revision 3")
+			signalAll([]*program{apply}, syscall.SIGSTOP)
+			r.killAll()
+			must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+			r.restore(backup)
+			r.ctl("put", "/p/a", theirs)
+			r.ctl("limit", "set", "slow", "--prefix=/p/", "--requests=1")
+			signalAll([]*program{apply}, syscall.SIGCONT)
+			apply.ends(1, "the cluster was restored")
+			r.ctl("limit", "remove", "slow")
+			r.has(r.ctl("get", "/p/a"), theirs)
+		})
+	}
+}
+
+func TestAWaitNeedsTheReturnOfEachCanary(t *testing.T) {
+	t.Parallel()
+	for _, hook := range []string{"--reload", "--health"} {
+		t.Run(hook, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/a", "old")
+			gate := t.TempDir()
+			hangs := hook + `=grep -q old "$DATUM_DIR/a" || { touch ` + gate + `/hangs; until [ -e ` + gate + `/open ]; do sleep .1; done; }`
+			for range 2 {
+				start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", hangs))
+			}
+			r.awaitTriers("/p/", 2)
+			apply := r.rollOut("new", "1")
+			must.Happen(t, "the canary hangs", func() bool { _, err := os.Stat(gate + "/hangs"); return err == nil })
+			r.ctl("rollout", "abort", "1")
+			apply.ends(1, "")
+			back := []string{"apply", folder(t, files{"a": "old"}), "--prefix=/p", "--wait"}
+			r.has(r.says(1, append(back, "--wait-timeout=2s")...), "No answer from sync")
+			must.Succeed(t, os.WriteFile(gate+"/open", nil, 0o600))
+			r.has(r.says(0, back...), "accepted by 2 applications")
+		})
+	}
+}
+
+func TestAWaitNeedsTheReturnOfACanaryThatNeverReportedItsTrial(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old")
+	canary := start(t, r.command("sync", t.TempDir(), "--prefix=/p"))
+	r.awaitTriers("/p/", 1)
+	signalAll([]*program{canary}, syscall.SIGSTOP)
+	r.rollOut("new", "1", "--health-timeout=5s").ends(1, "no sign of health")
+	back := []string{"apply", folder(t, files{"a": "old"}), "--prefix=/p", "--wait"}
+	r.has(r.says(1, append(back, "--wait-timeout=2s")...), "No answer from sync")
+	signalAll([]*program{canary}, syscall.SIGCONT)
+	r.has(r.says(0, back...), "accepted by 1 application")
+}
+
+func TestACompactedDeleteNeedsTheReturnOfACanary(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/x/a", "old", "/p/b", "1")
+	gate := t.TempDir()
+	hangs := `--reload=grep -q old "$DATUM_DIR/a" || { touch ` + gate + `/hangs; while [ -e ` + gate + ` ]; do sleep .1; done; }`
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/x", "--exec-timeout=5m", hangs))
+	r.awaitTriers("/p/", 1)
+	apply := start(t, r.command("put", "/p/x/a", "new", "--rollout=1"))
+	must.Happen(t, "the canary hangs", func() bool { _, err := os.Stat(gate + "/hangs"); return err == nil })
+	r.ctl("rollout", "abort", "1")
+	apply.ends(1, "")
+	r.ctl("del", "/p/x/a")
+	r.write("/other", "")
+	r.compact()
+	r.has(r.says(1, "apply", folder(t, files{"b": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=2s"), "No answer from sync")
+}
+
+func TestAnAcceptanceCountsWhileTheApplicationLoadsATrial(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old", "/p/b", "old")
+	gates := t.TempDir()
+	reload := `--reload=until [ -e "` + gates + `/$(cat "$DATUM_DIR/a" "$DATUM_DIR/b")" ] || [ ! -e ` + gates + ` ]; do sleep .1; done`
+	must.Succeed(t, os.WriteFile(gates+"/oldold", nil, 0o600))
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", reload))
+	r.awaitTriers("/p/", 1)
+	apply := start(t, r.command("apply", folder(t, files{"b": "new"}), "--prefix=/p", "--wait", "--wait-timeout=20s"))
+	apply.await("Written")
+	r.rollOut("new", "1").await("ollout 1")
+	must.Happen(t, "the choice", func() bool { return strings.Contains(r.ctl("rollout", "show", "1"), "sync@") })
+	must.Succeed(t, os.WriteFile(gates+"/oldnew", nil, 0o600))
+	apply.ends(0, "accepted by")
 }
 
 func TestAnExcludedKeyMayReturnDuringAWait(t *testing.T) {

@@ -5,6 +5,8 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -41,22 +43,49 @@ TEST(ApplicationTableTest, CountsEachApplicationOnceAndListsThoseThatNeedARestar
     return true;
   };
   EXPECT_EQ(
-      table.Count(both, now),
+      table.Count(both, {}, now),
       (ApplicationTable::Counts{
           {"current", 1}, {"lagging", 2}, {"needs_restart", 1}, {"refusing", 1}, {"unknown", 0}}));
   const auto only_new = [](const std::string& prefix, LastChange*) { return prefix == "new"; };
   EXPECT_EQ(
-      table.Count(only_new, now),
+      table.Count(only_new, {}, now),
       (ApplicationTable::Counts{
           {"current", 0}, {"lagging", 2}, {"needs_restart", 0}, {"refusing", 1}, {"unknown", 2}}));
   ListRequest request;
   request.set_key("new");
   request.set_revision(7);
-  EXPECT_EQ(table.List(request, {}, now).accepted_ids_size(), 1);
+  EXPECT_EQ(table.List(request, {}, {}, now).accepted_ids_size(), 1);
   for (const bool guards : {false, true}) {
     request.set_guards_restarts(guards);
-    EXPECT_EQ(table.List(request, {}, now).applications().rbegin()->report().needs_restart(),
+    EXPECT_EQ(table.List(request, {}, {}, now).applications().rbegin()->report().needs_restart(),
               guards ? "server.port" : "...");
+  }
+}
+
+TEST(ApplicationTableTest, ACanaryOfAnEndedRolloutHasNoAcceptance) {
+  store::PolicyState policy;
+  for (const auto& [id, state] :
+       {std::pair(1, store::Proposal::OPEN), {2, store::Proposal::FAILED}}) {
+    const auto record = std::make_shared<store::ProposalRecord>();
+    record->mutable_proposal()->set_state(state);
+    record->mutable_proposal()->mutable_rollout()->set_has_begun(true);
+    policy.proposals[id] = record;
+  }
+  for (const auto& [rollout, tried_ms, accepted] :
+       {std::tuple(0, 0, 7), {1, 0, 7}, {1, 5, 7}, {2, 0, 0}, {2, 5, 0}, {3, 5, 0}}) {
+    SCOPED_TRACE(testing::Message() << "rollout " << rollout << ", tried " << tried_ms);
+    ApplicationTable::Entry entry;
+    auto* const report = entry.application.mutable_report();
+    report->add_prefixes("");
+    report->set_accepted_revision(7);
+    report->set_rollout(rollout);
+    report->set_tried_ms(tried_ms);
+    ApplicationTable table;
+    table.Set(std::make_shared<LoneStream>(), entry);
+    EXPECT_EQ(table.List({}, {}, policy, {}).applications(0).report().accepted_revision(),
+              accepted);
+    const auto unchanged = [](const std::string&, LastChange*) { return true; };
+    EXPECT_EQ(table.Count(unchanged, policy, {}).at(accepted == 0 ? "lagging" : "current"), 1);
   }
 }
 
@@ -100,11 +129,11 @@ TEST(ApplicationTableTest, ListsWhatAScanOfAllReportsFinds) {
       }
     }
     std::multiset<std::string> listed;
-    const auto list = table.List(request, {}, now);
+    const auto list = table.List(request, {}, {}, now);
     for (const auto& one : list.applications()) listed.insert(one.SerializeAsString());
     ASSERT_EQ(listed, wanted) << second;
     // None of them has a user.
-    ASSERT_EQ(table.List(request, {.enabled = true}, now).applications_size(), 0);
+    ASSERT_EQ(table.List(request, {.enabled = true}, {}, now).applications_size(), 0);
   }
 }
 
@@ -123,7 +152,7 @@ TEST(ApplicationTableTest, KnowsWhoMayLackADelete) {
     request.set_range_end(std::string(1, '\0'));
     request.set_deletes_until(until);
     std::set<std::string> all;
-    const auto list = table.List(request, {}, {});
+    const auto list = table.List(request, {}, {}, {});
     for (const auto& one : list.applications()) {
       if (one.may_lack_delete()) all.insert(one.report().prefixes(0));
     }
@@ -146,7 +175,7 @@ TEST(ApplicationTableTest, KnowsWhoMayLackADelete) {
         *known = {.seen_at = revision, .keys = before - with_one_less.contains(prefix)};
         return true;
       };
-      table.Count(look_up, {});
+      table.Count(look_up, {}, {});
     };
     if (revision > 2 && random.Below(4) == 0) {
       table.OnInstalled(revision);
@@ -176,7 +205,7 @@ TEST(ApplicationTableTest, ACutListBeginsWithTheRefusal) {
     table.Set(std::make_shared<LoneStream>(), entry);
   }
   request.set_revision(900);
-  const auto list = table.List(request, {}, {});
+  const auto list = table.List(request, {}, {}, {});
   EXPECT_EQ(list.accepted_ids_size(), 100);
   EXPECT_EQ(list.restart_ids_size(), 1);
   EXPECT_GT(list.left_out(), 0);

@@ -211,6 +211,7 @@ public final class Config implements AutoCloseable {
     final View before = view;
     View next = trials.over(stored);
     view = next;
+    reporter.noteView(next);
     List<String> tried = unreturned;
     if (before != null && before.rollout() != next.rollout()) {
       tried = union(tried, next.changesSince(before));
@@ -310,7 +311,11 @@ public final class Config implements AutoCloseable {
     Binding<T> binding = new Binding<>(reader, onChange);
     try {
       if (!binding.update(view, this::report) && view.rollout() == 0) {
-        cache.fallBack(binding::beginWith);
+        cache.fallBack(
+            saved -> {
+              reporter.noteView(saved);
+              return binding.beginWith(saved);
+            });
       }
     } catch (IOException error) {
       report(error);
@@ -363,6 +368,7 @@ public final class Config implements AutoCloseable {
         if (view == null) {
           stored = cache.newest();
           view = stored == null ? null : trials.over(stored);
+          reporter.noteView(view);
         }
       } catch (IOException error) {
         report(error);

@@ -31,6 +31,8 @@ final class Reporter {
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
   private boolean shutsDown;
+  // The rollout of a trial that waits for a long callback. It is loaded even if it ends meanwhile.
+  private long arrived;
   // That of the last call.
   private CompletableFuture<Status> end = CompletableFuture.completedFuture(Status.OK);
   private long acceptsFrom = System.nanoTime() + BINDING_WAIT_NANOS;
@@ -44,9 +46,21 @@ final class Reporter {
     report.setTries(options.hasOnChange || options.health != null);
   }
 
+  synchronized void noteView(View view) {
+    if (!report.getHadKeys() && view != null && !view.values.isEmpty()) {
+      report.setHadKeys(true);
+      notifyAll();
+    }
+  }
+
   synchronized void noteBinding() {
     acceptsFrom = System.nanoTime();
     report.setTries(true);
+    notifyAll();
+  }
+
+  private synchronized void noteArrival(long id) {
+    arrived = id;
     notifyAll();
   }
 
@@ -162,7 +176,12 @@ final class Reporter {
                 @Override
                 public void onMessage(ReportResponse response) {
                   if (response.hasTrial()) {
-                    runWith(loader, () -> config.takeTrial(session, response.getTrial()));
+                    noteArrival(response.getTrial().getRollout());
+                    try {
+                      runWith(loader, () -> config.takeTrial(session, response.getTrial()));
+                    } finally {
+                      noteArrival(0);
+                    }
                   }
                 }
 
@@ -183,6 +202,9 @@ final class Reporter {
         long held = acceptsFrom - System.nanoTime();
         if (hasJudged) {
           ReportRequest.Builder sent = report.clone().setName(name);
+          if (arrived != 0 && sent.getRollout() == 0 && sent.getTriedMs() == 0) {
+            sent.setRollout(arrived).clearTrialFailure();
+          }
           sent.addAllReadKeys(readKeys.checksums(options.prefix));
           if (sent.getTriedMs() > 0 && sent.getNeedsRestart().isEmpty()) {
             sent.setNeedsRestart(cut(readKeys.anyUntried(), Limit.REFUSAL_BYTES_MAX));
