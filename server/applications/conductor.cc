@@ -62,7 +62,7 @@ struct Conductor::Job {
     Verdicts::Keys needed;
     needed.reserve(keys.size());
     for (std::string& key : keys) needed.emplace_back(std::move(key), revision);
-    verdicts = std::make_unique<Verdicts>(std::move(needed), revision);
+    verdicts = std::make_unique<Verdicts>(std::move(needed), revision, now);
   }
 
   const int64_t id;

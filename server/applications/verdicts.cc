@@ -11,7 +11,8 @@ namespace server {
 using datum::applications::Application;
 using datum::applications::MemberApplications;
 
-Verdicts::Verdicts(Keys keys, int64_t revision) : keys_(std::move(keys)), revision_(revision) {
+Verdicts::Verdicts(Keys keys, int64_t revision, base::TimePoint now)
+    : keys_(std::move(keys)), revision_(revision), listed_at_(now) {
   std::ranges::sort(keys_);
 }
 
@@ -23,6 +24,9 @@ void Verdicts::Add(Keys::value_type key) {
 }
 
 bool Verdicts::Take(const datum::applications::ListResponse& listing, base::TimePoint now) {
+  // An application counts its 5 s of silence from the last message before the stall.
+  constexpr base::Duration kStall = std::chrono::seconds(3);
+  if (now - std::exchange(listed_at_, now) >= kStall) stalled_at_ = now;
   const auto lose = [&](uint64_t member) {
     if (lost_at_.insert_or_assign(member, now).second) settled_at_ = now + kTimeToMove;
   };
@@ -69,8 +73,9 @@ bool Verdicts::MayReturn(Sighting* last, base::TimePoint now) const {
   constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
   last->missed_at = std::min(last->missed_at, now);
   const auto lost = lost_at_.find(last->member);
-  const bool went_with_member =
-      lost != lost_at_.end() && last->listed_at <= lost->second + kTimeToNotice;
+  const base::TimePoint fault_at =
+      lost == lost_at_.end() ? stalled_at_ : std::max(stalled_at_, lost->second);
+  const bool went_with_member = last->listed_at <= fault_at + kTimeToNotice;
   return now - last->missed_at < (went_with_member ? kTimeToReturn : kTimeToMove);
 }
 

@@ -32,7 +32,7 @@ class Verdicts {
 
   // `keys` has the revision that an application must accept if it follows that key. `revision` is
   // that of the store with the change.
-  Verdicts(Keys keys, int64_t revision);
+  Verdicts(Keys keys, int64_t revision, base::TimePoint now);
 
   // For the applications that it has not seen yet.
   void Add(Keys::value_type key);
@@ -76,6 +76,9 @@ class Verdicts {
   std::map<uint64_t, Sighting> sightings_;
   // When each member was last unreachable or just removed.
   std::map<uint64_t, base::TimePoint> lost_at_;
+  base::TimePoint listed_at_;
+  // The end of the last long gap between listings. Any member may have been lost in that gap.
+  base::TimePoint stalled_at_ = base::TimePoint::min();
   base::TimePoint settled_at_{};
   base::TimePoint refused_at_ = base::kForever;
 };

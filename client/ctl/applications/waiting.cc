@@ -259,7 +259,8 @@ class Waiter {
     Verdicts::Keys keys = earlier_;
     keys.insert(keys.end(), last_changes_.begin(), last_changes_.end());
     for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
-    Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written);
+    Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written,
+                      clock_.Now());
     verdicts.Take(listing_, clock_.Now());
     return verdicts;
   }

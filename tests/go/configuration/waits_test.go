@@ -310,6 +310,24 @@ func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
 	r.holds("/p/", files{"a": "new"})
 }
 
+func TestABusyApplicationOutlastsAStallOfTheCluster(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old")
+	link := t.TempDir() + "/conf"
+	start(t, r.command("sync", link, "--prefix=/p", "--keepalive-time=1s", "--keepalive-timeout=3s",
+		`--reload=grep -q old "$DATUM_DIR/a" || sleep 24`)).await("Switched")
+	r.awaitTriers("/p/", 1)
+	apply := start(t, r.command("apply", folder(t, files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
+	apply.await("Written")
+	must.Happen(t, "the switch", func() bool { return shell(t, link, "cat a") == "new" })
+	must.Succeed(t, r.Member(0).Pause())
+	time.Sleep(10 * time.Second)
+	must.Succeed(t, r.Member(0).Resume())
+	apply.ends(0, "Revision 3 is accepted by")
+	r.holds("/p/", files{"a": "new"})
+}
+
 func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)

@@ -16,13 +16,17 @@ class VerdictsTest : public testing::Test {
   static std::string Listed(const std::string& report, const std::string& prefix = "/a/") {
     return "members { applications { report { prefixes: '" + prefix + "' " + report + " } } }";
   }
+  // Until then, the last listing is repeated each second.
   bool EndsAt(int second, const std::string& members) {
-    datum::applications::ListResponse listing;
-    EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(members, &listing));
-    return verdicts_.Take(listing, base::TimePoint(std::chrono::seconds(second)));
+    while (++second_ < second) Take();
+    EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(members, &listing_));
+    return Take();
   }
+  bool Take() { return verdicts_.Take(listing_, base::TimePoint(std::chrono::seconds(second_))); }
 
-  Verdicts verdicts_{{{"/a/x", 10}}, 10};
+  int second_ = 0;
+  datum::applications::ListResponse listing_;
+  Verdicts verdicts_{{{"/a/x", 10}}, 10, {}};
 };
 
 TEST_F(VerdictsTest, RefusalsOfOtherChangesDoNotCount) {
@@ -96,6 +100,13 @@ TEST_F(VerdictsTest, TheOldReportsOfAStalledMemberAreNoReturn) {
   for (const int second : {9, 43})
     EXPECT_FALSE(EndsAt(second, "members { id: 5 departed" + report));
   EXPECT_TRUE(EndsAt(44, "members { id: 5 departed" + report));
+}
+
+TEST_F(VerdictsTest, AGapBetweenListingsMayHideTheLossOfAMember) {
+  second_ = 7;
+  for (const int second : {8, 42})
+    EXPECT_FALSE(EndsAt(second, "members { departed { report { prefixes: '/a/' id: 1 } } }"));
+  EXPECT_TRUE(EndsAt(43, ""));
 }
 
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
