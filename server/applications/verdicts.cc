@@ -44,11 +44,14 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   silent_members_.clear();
   for (const uint64_t id : listing.removed_ids()) lose(id);
   bool is_cut = false;
+  std::vector<uint64_t> newcomers;
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) {
+      if (!by_id_.contains(application.report().id()))
+        newcomers.push_back(application.report().id());
       Judge(application);
       sightings_[application.report().id()] = {member.id(), now};
     }
@@ -56,8 +59,15 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   bool may_return = false;
+  bool has_dead = false;
   for (const auto& [id, verdict] : by_id_) {
-    if (verdict.state == kGone) may_return |= MayReturn(&sightings_[id], now);
+    if (verdict.state == kGone) (MayReturn(&sightings_[id], now) ? may_return : has_dead) = true;
+  }
+  // The change has failed, and each start in a crash loop would extend the wait.
+  if (has_dead && now >= settled_at_) {
+    for (const uint64_t id : newcomers) {
+      if (by_id_[id].state == kPending) by_id_.erase(id);
+    }
   }
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {

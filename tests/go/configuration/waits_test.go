@@ -328,6 +328,22 @@ func TestABusyApplicationOutlastsAStallOfTheCluster(t *testing.T) {
 	r.holds("/p/", files{"a": "new"})
 }
 
+func TestAValueThatCausesACrashLoopIsUndone(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "good")
+	home := t.TempDir()
+	sync := r.command("sync", home+"/conf", "--prefix=/p", `--check=grep -q good "$DATUM_DIR/a" || { sleep 1; kill -9 $PPID; }`)
+	supervisor := exec.Command("sh", append([]string{"-c", `while [ -e "$0" ]; do "$@"; done`, home}, sync.Args...)...)
+	supervisor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	start(t, supervisor)
+	t.Cleanup(func() { syscall.Kill(-supervisor.Process.Pid, syscall.SIGKILL) })
+	r.awaitTriers("/p/", 1)
+	apply := start(t, r.command("apply", folder(t, files{"a": "fatal"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=2m"))
+	apply.ends(1, "It was rolled back")
+	r.holds("/p/", files{"a": "good"})
+}
+
 func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)

@@ -109,6 +109,20 @@ TEST_F(VerdictsTest, AGapBetweenListingsMayHideTheLossOfAMember) {
   EXPECT_TRUE(EndsAt(43, ""));
 }
 
+TEST_F(VerdictsTest, ACrashLoopDoesNotExtendTheWait) {
+  for (int second = 1; second <= 16; ++second)
+    EXPECT_EQ(EndsAt(second, Listed("id: " + std::to_string(second))), second == 16) << second;
+  EXPECT_EQ(verdicts_.Result().pending().count(), 0);
+}
+
+TEST_F(VerdictsTest, ANewcomerCountsOnceTheLostApplicationIsBack) {
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1") + Listed("id: 2")));
+  EXPECT_FALSE(EndsAt(2, Listed("id: 2")));
+  EXPECT_FALSE(EndsAt(10, Listed("id: 2") + Listed("id: 3")));
+  EXPECT_FALSE(EndsAt(11, "members { accepted_ids: [1, 2] }" + Listed("id: 3")));
+  EXPECT_EQ(verdicts_.Result().pending().count(), 1);
+}
+
 TEST_F(VerdictsTest, TheApplicationsOfARemovedMemberGetTimeToMove) {
   EXPECT_FALSE(EndsAt(1, "removed_ids: 5"));
   EXPECT_TRUE(EndsAt(8, "removed_ids: 5"));
