@@ -267,7 +267,8 @@ absl::Status Installer::RunHook(const char* flag, const std::string& command,
                              .variables = {"DATUM_DIR=" + SyncedFolder::FolderOf(version).string(),
                                            "DATUM_REVISION=" + SyncedFolder::RevisionOf(version)},
                              .timeout = wanted_.timeout,
-                             .output_bytes_max = kCommandOutputBytes});
+                             .output_bytes_max = kCommandOutputBytes,
+                             .guarded_in = folder_.versions()});
   if (ran.ok()) return absl::OkStatus();
   return absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
 }

@@ -21,6 +21,7 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
+#include "client/ctl/files/child_guard.h"
 #include "client/ctl/text.h"
 #include "client/subscription.h"
 
@@ -136,6 +137,9 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
     RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
   ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
+  if (ChildGuard::IsActiveIn(folder->versions()))
+    std::cerr << "Waiting for a command of a killed run\n";
+  while (ChildGuard::IsActiveIn(folder->versions())) absl::SleepFor(absl::Milliseconds(50));
   // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
   Installer installer(wanted, prefix, folder.get());

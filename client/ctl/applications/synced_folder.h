@@ -36,6 +36,7 @@ class SyncedFolder {
   SyncedFolder(const SyncedFolder&) = delete;
   SyncedFolder& operator=(const SyncedFolder&) = delete;
 
+  const Path& versions() const { return versions_; }
   // The version to which the link leads. Empty if there is none.
   Path Current() const;
   // The last version that the program has loaded. Empty if there is none.

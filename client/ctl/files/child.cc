@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "client/ctl/files/child_guard.h"
 
 namespace client {
 namespace {
@@ -44,7 +45,7 @@ void DrainIfInUse(int pipe) {
 
 }  // namespace
 
-absl::StatusOr<pid_t> Spawn(Child* child, int output) {
+absl::StatusOr<pid_t> Spawn(Child* child, int output, int input) {
   std::vector<char*> words;
   std::vector<char*> variables;
   words.reserve(child->words.size() + 1);
@@ -66,6 +67,7 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output) {
     posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   }
+  if (input >= 0) posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
   // The program must not inherit the signals that this process blocks.
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
@@ -91,7 +93,9 @@ absl::StatusOr<std::string> RunChild(Child child) {
     DrainIfInUse(pipe[0]);
     close(pipe[0]);
   };
+  const ChildGuard guard(child.guarded_in, child.timeout);
   ASSIGN_OR_RETURN(const pid_t id, Spawn(&child, pipe[1]));
+  guard.Watch(id);
 
   // A daemon that the child starts keeps the pipe open, so only the child's own end counts.
   const base::SystemClock clock;

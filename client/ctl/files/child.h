@@ -23,6 +23,8 @@ struct Child {
   absl::Duration timeout;
   // Of a longer output, the end is kept.
   size_t output_bytes_max = 0;
+  // The folder of its ChildGuard. Empty for none.
+  std::string guarded_in;
 };
 
 // Returns what it has printed to stdout and stderr. Its input is empty.
@@ -31,6 +33,6 @@ absl::StatusOr<std::string> RunChild(Child child);
 
 // Only starts the program. With an `output` of -1, it shares the files and the group of this
 // process.
-absl::StatusOr<pid_t> Spawn(Child* child, int output);
+absl::StatusOr<pid_t> Spawn(Child* child, int output, int input = -1);
 
 }  // namespace client

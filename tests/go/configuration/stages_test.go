@@ -165,6 +165,27 @@ func TestAPersonSteersARollout(t *testing.T) {
 	}
 }
 
+func TestTheReloadOfAKilledSyncCannotOvertakeTheNextRun(t *testing.T) {
+	t.Parallel()
+	for _, seconds := range []string{"5", "600"} {
+		t.Run(seconds, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/a", "old")
+			home := t.TempDir()
+			words := []string{"sync", home + "/conf", "--prefix=/p", "--exec-timeout=10s", "--reload=cd " + home +
+				`; a=$(cat conf/a); exec 3>lock; [ $a = old ] || { flock 3; touch busy; sleep ` + seconds + `; }; echo $a >loaded`}
+			first := start(t, r.command(words...))
+			r.awaitTriers("/p/", 1)
+			r.rollOut("new", "1")
+			must.Happen(t, "the reload", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
+			first.kill()
+			r.ctl(append(words, "--once")...)
+			r.has(shell(t, home, "flock -w 30 lock cat loaded"), "old")
+		})
+	}
+}
+
 // restore needs a member that is down.
 func (r *rig) restore(backup string, flags ...string) {
 	m := r.Member(0)
