@@ -38,6 +38,8 @@ class Subscription {
   void SayStop();
   // The newest one since the last call.
   std::optional<datum::applications::Trial> TakeTrial();
+  // True if TakeTrial has one, or if none can come any more.
+  bool HasTrialOrEnd() { return AwaitChange(INT64_MAX, absl::ZeroDuration()).value_or(true); }
 
  private:
   class Calls;

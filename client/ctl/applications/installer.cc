@@ -56,8 +56,8 @@ bool Installer::NoteKeys(const KeysAtMoment& keys) {
   return true;
 }
 
-void Installer::Take(KeysAtMoment keys) {
-  if (trial_.has_value() && Try(keys)) {
+void Installer::Take(KeysAtMoment keys, const Question& may_have_ended) {
+  if (trial_.has_value() && Try(keys, may_have_ended)) {
     stored_ = std::move(keys);
     return;
   }
@@ -105,15 +105,18 @@ void Installer::SetTrial(datum::applications::Trial trial) {
   if (trial.rollout() != 0 && report_.trial_failure().empty()) trial_ = std::move(trial);
 }
 
-bool Installer::Try(KeysAtMoment keys) {
+bool Installer::Try(KeysAtMoment keys, const Question& may_have_ended) {
   for (const auto& change : trial_->changes()) {
     datum::config::Change& datum = keys.datums[change.key()];
     if (datum.mod_revision() != change.mod_revision()) return false;
     datum.set_value(change.value());
     if (change.deleted()) keys.datums.erase(change.key());
   }
-  if (const absl::Status installed = Install(FilesOf(&keys), keys.revision); !installed.ok()) {
-    FailTrial(installed);
+  // A running trial may have ended by its write, and must not flip back to the old values.
+  const absl::Status installed =
+      Install(FilesOf(&keys), keys.revision, report_.tried_ms() == 0 ? may_have_ended : nullptr);
+  if (!installed.ok()) {
+    if (!absl::IsCancelled(installed)) FailTrial(installed);
     return false;
   }
   refusal_ = absl::OkStatus();
@@ -203,7 +206,8 @@ Files Installer::FilesOf(KeysAtMoment* keys) {
   return files;
 }
 
-absl::Status Installer::Install(const Files& files, int64_t revision) const {
+absl::Status Installer::Install(const Files& files, int64_t revision,
+                                const Question& is_unwanted) const {
   if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
   if (folder_.HasTrial() && folder_.Has(files)) {
     if (trial_) return absl::OkStatus();
@@ -226,7 +230,9 @@ absl::Status Installer::Install(const Files& files, int64_t revision) const {
   if (!wanted_.check.empty()) RETURN_IF_ERROR(folder_.TryDeletes(files, number, check));
   ASSIGN_OR_RETURN(const SyncedFolder::Path version,
                    folder_.Prepare(files, number, trial_.has_value()));
-  if (absl::Status checked = check(version); !checked.ok()) {
+  absl::Status checked = check(version);
+  if (is_unwanted && is_unwanted()) checked.Update(absl::CancelledError());
+  if (!checked.ok()) {
     checked.Update(folder_.ResetSpares().status());
     return checked;
   }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,6 +32,8 @@ struct SyncArguments {
 
 class Installer {
  public:
+  using Question = std::function<bool()>;
+
   // `wanted` and `folder` must outlive this.
   Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder);
 
@@ -39,7 +42,8 @@ class Installer {
   bool NoteKeys(const KeysAtMoment& keys);
   bool WantsRetry() const { return clock_.Now() >= retry_at_; }
 
-  void Take(KeysAtMoment keys);
+  // A trial is not begun if `may_have_ended` is true after its check.
+  void Take(KeysAtMoment keys, const Question& may_have_ended = nullptr);
   // The next member may have been restored, so that the same numbers mean other revisions.
   void ForgetRevisions();
 
@@ -52,7 +56,7 @@ class Installer {
 
  private:
   // Returns false if the stored keys count.
-  bool Try(KeysAtMoment keys);
+  bool Try(KeysAtMoment keys, const Question& may_have_ended);
   void FailTrial(const absl::Status& why);
   void ForgetTrial();
   void ReturnToGood() const;
@@ -60,8 +64,9 @@ class Installer {
   void PlanReload();
   void RepeatReload();
   Files FilesOf(KeysAtMoment* keys);
-  // Errors: Aborted if the files are the cause for certain.
-  absl::Status Install(const Files& files, int64_t revision) const;
+  // Errors: Aborted if the files are the cause for certain. Cancelled if `is_unwanted`.
+  absl::Status Install(const Files& files, int64_t revision,
+                       const Question& is_unwanted = nullptr) const;
   // The program has loaded this version.
   absl::Status Keep(const SyncedFolder::Path& version, int64_t revision) const;
   absl::Status Reload(const SyncedFolder::Path& version) const;

@@ -85,7 +85,7 @@ class SyncLoop {
       if (subscription == nullptr) {
         ASSIGN_OR_RETURN(subscription, Subscription::Open(*client, installer_.report(), revision));
       }
-      installer_.Take(std::move(keys));
+      installer_.Take(std::move(keys), [&] { return stops_ || subscription->HasTrialOrEnd(); });
       subscription->Report(installer_.report());
       for (bool changed = false; !changed && !stops_ && !installer_.WantsRetry();) {
         ASSIGN_OR_RETURN(changed, subscription->AwaitChange(revision, absl::Milliseconds(250)));

@@ -186,6 +186,26 @@ func TestTheReloadOfAKilledSyncCannotOvertakeTheNextRun(t *testing.T) {
 	}
 }
 
+func TestATrialThatEndsDuringItsCheckIsNotLoaded(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "old")
+	home := t.TempDir()
+	start(t, r.command("sync", home+"/conf", "--prefix=/p", "--exec-timeout=5m", "--reload=cd "+home+"; cat conf/a >>loaded",
+		"--check=cd "+home+`; grep -q old "$DATUM_DIR/a" || { touch busy; while [ -e busy ]; do sleep .1; done; }`))
+	r.awaitTriers("/p/", 1)
+	r.rollOut("new", "1")
+	must.Happen(t, "the check", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
+	r.ctl("rollout", "abort", "1")
+	back := []string{"apply", folder(t, files{"a": "old"}), "--prefix=/p", "--wait"}
+	r.has(r.says(1, append(back, "--wait-timeout=3s")...), "No answer from sync")
+	must.Succeed(t, os.Remove(home+"/busy"))
+	r.ctl(back...)
+	if loaded := shell(t, home, "cat loaded"); loaded != "old" {
+		t.Fatal(loaded)
+	}
+}
+
 // restore needs a member that is down.
 func (r *rig) restore(backup string, flags ...string) {
 	m := r.Member(0)
