@@ -44,18 +44,21 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   silent_members_.clear();
   for (const uint64_t id : listing.removed_ids()) lose(id);
   bool is_cut = false;
+  std::vector<uint64_t> listed;
   std::vector<uint64_t> newcomers;
+  const auto meet = [&](uint64_t id) {
+    if (!by_id_.contains(id)) newcomers.push_back(id);
+    return listed.emplace_back(id);
+  };
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) {
-      if (!by_id_.contains(application.report().id()))
-        newcomers.push_back(application.report().id());
+      sightings_[meet(application.report().id())] = {member.id(), now};
       Judge(application);
-      sightings_[application.report().id()] = {member.id(), now};
     }
-    for (const uint64_t id : member.accepted_ids()) by_id_[id] = {kAccepted};
+    for (const uint64_t id : member.accepted_ids()) by_id_[meet(id)] = {kAccepted};
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   bool may_return = false;
@@ -66,16 +69,32 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   // The change has failed, and each start in a crash loop would extend the wait.
   if (has_dead && now >= settled_at_) {
     for (const uint64_t id : newcomers) {
-      if (by_id_[id].state == kPending) by_id_.erase(id);
+      const State state = by_id_[id].state;
+      if (state == kPending || (IsAcceptance(state) && !has_survivor_)) by_id_.erase(id);
     }
   }
+  FindSurvivor(listed, now);
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {
     refused_at_ = std::min(refused_at_, now);
     return !is_open || now - refused_at_ >= kTimeForReasons;
   }
   // A member that answers again may have restarted, and may not have its applications back yet.
-  return !is_open && !may_return && now >= settled_at_ && (!HasOnlyCanaries() || Has(kGone));
+  return !is_open && !may_return && accepting_since_.empty() && now >= settled_at_ &&
+         (!HasOnlyCanaries() || Has(kGone));
+}
+
+// In a crash loop, each new process may accept the keys that it reads first.
+void Verdicts::FindSurvivor(const std::vector<uint64_t>& listed, base::TimePoint now) {
+  if (has_survivor_) return;
+  const bool misses_some = Has(kGone);
+  auto earlier = std::exchange(accepting_since_, {});
+  for (const uint64_t id : listed) {
+    if (!by_id_.contains(id) || !IsAcceptance(by_id_[id].state)) continue;
+    accepting_since_[id] = earlier.try_emplace(id, now).first->second;
+    has_survivor_ |= !misses_some || now - accepting_since_[id] >= kTimeToMove;
+  }
+  if (has_survivor_) accepting_since_.clear();
 }
 
 bool Verdicts::MayReturn(Sighting* last, base::TimePoint now) const {
@@ -135,7 +154,11 @@ datum::policy::Verdict Verdicts::Result() const {
   result.set_revision(revision_);
   result.mutable_silent_members()->Assign(silent_members_.begin(), silent_members_.end());
   std::map<State, std::vector<const Application*>> all;
-  for (const auto& [id, verdict] : by_id_) all[verdict.state].push_back(&verdict.application);
+  const bool may_kill_all = Has(kGone) && !has_survivor_;
+  for (const auto& [id, verdict] : by_id_) {
+    if (may_kill_all && IsAcceptance(verdict.state) && !accepting_since_.contains(id)) continue;
+    all[verdict.state].push_back(&verdict.application);
+  }
   result.set_accepted(
       static_cast<int>(all[kAccepted].size() + all[kRestarts].size() + all[kCanary].size()));
   for (const auto& [state, group] : {std::pair(kRefused, result.mutable_refused()),

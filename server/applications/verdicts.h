@@ -58,9 +58,11 @@ class Verdicts {
     base::TimePoint missed_at = base::kForever;
   };
 
+  static bool IsAcceptance(State state) { return state == kAccepted || state == kRestarts; }
   // 0 if the change does not concern the application.
   int64_t NeededBy(const datum::applications::ReportRequest& report);
   void Judge(const datum::applications::Application& application);
+  void FindSurvivor(const std::vector<uint64_t>& listed, base::TimePoint now);
   bool MayReturn(Sighting* last, base::TimePoint now) const;
   bool Has(State state) const;
   // Then nobody has judged the stored keys.
@@ -76,6 +78,10 @@ class Verdicts {
   std::map<uint64_t, Sighting> sightings_;
   // When each member was last unreachable or just removed.
   std::map<uint64_t, base::TimePoint> lost_at_;
+  // An application has accepted while none was missing, or has stayed for kTimeToMove since.
+  bool has_survivor_ = false;
+  // Until then, the listed applications that have accepted.
+  std::map<uint64_t, base::TimePoint> accepting_since_;
   base::TimePoint listed_at_;
   // The end of the last long gap between listings. Any member may have been lost in that gap.
   base::TimePoint stalled_at_ = base::TimePoint::min();

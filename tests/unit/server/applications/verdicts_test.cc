@@ -4,8 +4,10 @@
 
 #include <string>
 
+#include "base/random.h"
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
+#include "store/policy/refusal.h"
 
 namespace server {
 namespace {
@@ -113,6 +115,40 @@ TEST_F(VerdictsTest, ACrashLoopDoesNotExtendTheWait) {
   for (int second = 1; second <= 16; ++second)
     EXPECT_EQ(EndsAt(second, Listed("id: " + std::to_string(second))), second == 16) << second;
   EXPECT_EQ(verdicts_.Result().pending().count(), 0);
+}
+
+// A supervisor restarts each process that ends. All old ones end without an answer.
+TEST(SupervisedFleetTest, TheVerdictIsARefusalIfNoNewProcessSurvives) {
+  base::Random random(7);
+  for (int round = 0; round < 500; ++round) {
+    const bool is_fatal = random.Chance(0.5);
+    // In tenths of a second.
+    const uint64_t pause = 1 + random.Below(50);
+    const uint64_t start = random.Below(100);
+    const uint64_t life = is_fatal ? 1 + random.Below(start + 60) : 1000;
+    const uint64_t size = 1 + random.Below(5);
+    Verdicts verdicts({{"a", 10}}, 10, {});
+    bool is_over = false;
+    for (uint64_t now = 0; now < 400 && !is_over; ++now) {
+      datum::applications::ListResponse listing;
+      auto* const member = listing.add_members();
+      for (uint64_t place = 0; place < size; ++place) {
+        const bool is_old = now <= place;
+        const uint64_t id = place + (is_old ? 0 : size * (1 + (now - place) / (pause + life)));
+        const uint64_t age = (now - place) % (pause + life);
+        if (!is_old && age >= pause + start) {
+          member->add_accepted_ids(id);
+        } else if (is_old || age >= pause) {
+          auto* const report = member->add_applications()->mutable_report();
+          report->set_id(id);
+          report->add_prefixes("a");
+        }
+      }
+      is_over = verdicts.Take(listing, base::TimePoint(std::chrono::milliseconds(100 * now)));
+    }
+    ASSERT_TRUE(is_over) << round;
+    ASSERT_EQ(store::IsRefusal(verdicts.Result()), is_fatal) << round;
+  }
 }
 
 TEST_F(VerdictsTest, ANewcomerCountsOnceTheLostApplicationIsBack) {
