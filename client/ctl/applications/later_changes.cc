@@ -54,23 +54,43 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
   }
 }
 
-// True if a follower of the key may not have had the key as the plan has found it. `planned` is the
-// revision of the key then, and `planned_at` that of the store.
-bool WasAwaited(const datum::applications::ListResponse& listing, const std::string& key,
-                int64_t planned, int64_t planned_at) {
-  const auto is_above = [&](const std::string& prefix) { return key.starts_with(prefix); };
-  for (const auto& member : listing.members()) {
-    for (const auto& application : member.applications()) {
-      const int64_t accepted = application.report().accepted_revision();
-      const bool lacks = planned == 0 ? application.may_lack_delete()
-                                      : accepted < planned || accepted > planned_at;
-      if (lacks && std::ranges::any_of(application.report().prefixes(), is_above)) return true;
-    }
+// True if a follower of the key may not have had the key as the plan has found it.
+absl::StatusOr<bool> WasAwaited(const Client& client, const Plan& plan, const std::string& key,
+                                bool has_written, const std::vector<Follower>& followers) {
+  const int64_t planned_at = plan.present().revision;
+  const datum::config::Change* const datum = plan.present().Find(key);
+  int64_t accepted = planned_at;
+  for (const Follower& one : followers) {
+    if (key.starts_with(one.prefix) && (datum != nullptr || one.may_lack_delete))
+      accepted = std::min(accepted, one.accepted > planned_at ? 0 : one.accepted);
   }
-  return false;
+  if (datum != nullptr) return accepted < datum->mod_revision();
+  if (accepted == planned_at) return false;
+  ASSIGN_OR_RETURN(const auto last, LastChangeOf(client, key, "", planned_at));
+  if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
+  // The key is new, unless a compaction hides the delete of an earlier run.
+  return !has_written && accepted < last.compact_revision();
 }
 
 }  // namespace
+
+absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
+                                                            const std::string& key,
+                                                            const std::string& range_end,
+                                                            int64_t at) {
+  datum::config::HistoryRequest request;
+  request.set_key(key);
+  request.set_range_end(range_end);
+  request.mutable_at()->set_revision(at);
+  request.set_limit(1);
+  while (true) {
+    auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
+    // A compaction has passed `at`.
+    if (absl::IsOutOfRange(page.status())) page.emplace().set_compact_revision(at);
+    if (!page.ok() || !page->changes().empty() || page->next().empty()) return page;
+    request.set_page(page->next());
+  }
+}
 
 absl::Status Restored() {
   return absl::AbortedError("the cluster was restored, and no longer has this revision");
@@ -81,7 +101,7 @@ absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t wr
 }
 
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
-                              const datum::applications::ListResponse& listing) {
+                              const std::vector<Follower>& followers) {
   ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client, plan, written));
   Revisions own;
   for (const std::string& key : plan.Keys(Plan::kChanged)) own[key] = written;
@@ -94,9 +114,10 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
     }
     // An earlier run may have written the key, and the cluster may have undone that run.
     const datum::config::Change* const datum = plan.present().Find(key);
-    const int64_t planned = datum == nullptr ? 0 : datum->mod_revision();
-    if (revision != planned && WasAwaited(listing, key, planned, plan.present().revision))
-      replaced.push_back(key);
+    if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
+    ASSIGN_OR_RETURN(const bool was_awaited,
+                     WasAwaited(client, plan, key, written != 0, followers));
+    if (was_awaited) replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();
   return absl::AbortedError("somebody has changed " + Examples(replaced) +

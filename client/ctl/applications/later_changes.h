@@ -8,9 +8,10 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "client/ctl/configuration/plan.h"
-#include "proto/applications.pb.h"
 
 namespace client {
 
@@ -20,10 +21,22 @@ absl::Status Restored();
 // Errors: Restored() if a key shows that another write has got the number `written`.
 absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t written);
 
-// `written` is 0 if the plan has no change. `listing` is from before the wait, and has
-// `may_lack_delete`. Errors: Aborted if a key has changed that the plan has written, or whose state
-// an application had not accepted yet. Also those of CheckNotRestored.
+// The last change of these keys up to `at`. If the history has none, `changes` is empty.
+absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
+                                                            const std::string& key,
+                                                            const std::string& range_end,
+                                                            int64_t at);
+
+// What an application had of a prefix before the wait.
+struct Follower {
+  std::string prefix;
+  int64_t accepted = 0;
+  bool may_lack_delete = true;
+};
+
+// `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan has
+// written, or whose state a follower had not accepted yet. Also those of CheckNotRestored.
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
-                              const datum::applications::ListResponse& listing);
+                              const std::vector<Follower>& followers);
 
 }  // namespace client

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iostream>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -143,22 +144,14 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-// 0 if the history has none.
-absl::StatusOr<int64_t> LastChangeOf(const Client& client, const std::string& prefix, int64_t at) {
-  datum::config::HistoryRequest request;
-  request.set_key(PrefixOf(prefix).key());
-  request.set_range_end(PrefixOf(prefix).range_end());
-  request.mutable_at()->set_revision(at);
-  request.set_limit(1);
-  while (true) {
-    const auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
-    // A compaction has passed `at`.
-    if (absl::IsOutOfRange(page.status())) return 0;
-    RETURN_IF_ERROR(page.status());
-    if (!page->changes().empty()) return page->changes(0).mod_revision();
-    if (page->next().empty()) return 0;
-    request.set_page(page->next());
+std::set<uint64_t> IdsIn(const ListResponse& listing) {
+  std::set<uint64_t> ids;
+  for (const MemberApplications& member : listing.members()) {
+    ids.insert(member.accepted_ids().begin(), member.accepted_ids().end());
+    for (const Application& application : member.applications())
+      ids.insert(application.report().id());
   }
+  return ids;
 }
 
 // The cluster judges and undoes a change. This class does so where the cluster cannot: before
@@ -179,13 +172,13 @@ class Waiter {
     if (plan_.proposal().id() != 0) {
       RETURN_IF_ERROR(AwaitProposal(command_, plan_.proposal()));
       return written == 0 ? absl::OkStatus()
-                          : CheckNotReplaced(*command_.client, plan_, written, listing_);
+                          : CheckNotReplaced(*command_.client, plan_, written, Followers(written));
     }
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
-    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, listing_);
+    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, Followers(written));
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
                                              ". An earlier run has written these keys. "
@@ -237,8 +230,10 @@ class Waiter {
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
       if (plan_.Excludes(prefix.substr(0, prefix.rfind('/') + 1))) continue;
       if (!last_changes_.contains(prefix)) {
-        ASSIGN_OR_RETURN(last_changes_[prefix],
-                         LastChangeOf(*command_.client, prefix, deletes_until_));
+        const auto keys = PrefixOf(prefix);
+        ASSIGN_OR_RETURN(const auto last, LastChangeOf(*command_.client, keys.key(),
+                                                       keys.range_end(), deletes_until_));
+        last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
       }
       // With 1, a refusal and `may_lack_delete` count.
       if (had_keys && last_changes_[prefix] == 0) last_changes_[prefix] = 1;
@@ -251,8 +246,28 @@ class Waiter {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
+    has_newcomer_ = has_newcomer_ || !std::ranges::includes(IdsIn(listing_), IdsIn(listing));
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
+  }
+
+  std::vector<Follower> Followers(int64_t written) const {
+    // Nobody knows what a newcomer had before it was listed.
+    if (written == 0 && has_newcomer_) return {Follower()};
+    std::vector<Follower> all;
+    for (const MemberApplications& member : listing_.members()) {
+      for (const Application& one : member.applications()) {
+        const int64_t accepted = one.report().accepted_revision();
+        for (const std::string& prefix : one.report().prefixes()) {
+          // A member knows no delete from before it has listed the prefix.
+          const auto last = last_changes_.find(std::max(prefix, plan_.prefix()));
+          const bool is_unsure =
+              last != last_changes_.end() && (accepted < last->second || accepted > deletes_until_);
+          all.push_back({prefix, accepted, one.may_lack_delete() || is_unsure});
+        }
+      }
+    }
+    return all;
   }
 
   Verdicts VerdictsOn(int64_t written) const {
@@ -324,6 +339,7 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
+  bool has_newcomer_ = false;
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.

@@ -170,6 +170,62 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 	}
 }
 
+func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/x/a", "1", "/p/x/b", "1", "/p/y/a", "1")
+			wanted := files{"x/a": "1", "x/b": "1", "y/a": "1"}
+			if !strings.Contains(kind, "put") {
+				delete(wanted, "x/a")
+				r.ctl("del", "/p/x/a")
+			}
+			if strings.Contains(kind, "compacted") {
+				r.write("/other", "")
+				r.compact()
+			}
+			gate := t.TempDir()
+			slow := "--check=while [ -e " + gate + " ]; do sleep .1; done"
+			prefixes := []string{"--prefix=/p/x", "--prefix=/p/y"}
+			isLate := strings.Contains(kind, "late")
+			if isLate {
+				slices.Reverse(prefixes)
+			}
+			start(t, r.command("sync", t.TempDir(), prefixes[0], "--exec-timeout=5m", slow))
+			r.awaitApplications("/p/", 1)
+			second := start(t, r.command("apply", folder(t, wanted), "--prefix=/p", "--prune", "--wait", "--wait-timeout=5m"))
+			second.await("Nothing was written")
+			r.write("/p/x/a", "back")
+			if isLate {
+				start(t, r.command("sync", t.TempDir(), prefixes[1]))
+				r.awaitApplications("/p/", 2)
+			}
+			must.Succeed(t, os.Remove(gate))
+			second.ends(1, "accepted by")
+			second.await(`somebody has changed 1 key ("/p/x/a") again`)
+		})
+	}
+}
+
+func TestANewKeyIsNoUndoneDelete(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "good", "/p/b", "1")
+	gate := t.TempDir() + "/open"
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate)))
+	r.awaitTriers("/p/", 1)
+	r.ctl("del", "/p/a")
+	r.write("/other", "")
+	r.compact()
+	mend := start(t, r.command("apply", folder(t, files{"a": "good", "b": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=5m"))
+	mend.await("Written")
+	r.write("/p/instance", "up")
+	must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+	mend.ends(0, "accepted by")
+}
+
 func TestAWaitNoticesAnotherWriteWithItsNumber(t *testing.T) {
 	t.Parallel()
 	for _, theirs := range []string{"accepted", "refused"} {
