@@ -18,8 +18,10 @@ inline bool IsRefusal(const datum::policy::Verdict& verdict) {
           !verdict.is_late());
 }
 
+inline constexpr char kUndoMessageStart[] = "Undo revision ";
+
 inline std::string MessageOfUndo(int64_t revision) {
-  return "Undo revision " + std::to_string(revision) + ", which was refused";
+  return kUndoMessageStart + std::to_string(revision) + ", which was refused";
 }
 
 }  // namespace store

@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "client/ctl/applications/applications.h"
 #include "client/ctl/text.h"
+#include "store/policy/refusal.h"
 
 namespace client {
 namespace {
@@ -56,20 +57,23 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
 
 // True if a follower of the key may not have had the key as the plan has found it.
 absl::StatusOr<bool> WasAwaited(const Client& client, const Plan& plan, const std::string& key,
-                                bool has_written, const std::vector<Follower>& followers) {
+                                int64_t changed_at, const std::vector<Follower>& followers) {
   const int64_t planned_at = plan.present().revision;
   const datum::config::Change* const datum = plan.present().Find(key);
   int64_t accepted = planned_at;
   for (const Follower& one : followers) {
-    if (key.starts_with(one.prefix) && (datum != nullptr || one.may_lack_delete))
+    if (key.starts_with(one.prefix))
       accepted = std::min(accepted, one.accepted > planned_at ? 0 : one.accepted);
   }
   if (datum != nullptr) return accepted < datum->mod_revision();
   if (accepted == planned_at) return false;
   ASSIGN_OR_RETURN(const auto last, LastChangeOf(client, key, "", planned_at));
   if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
-  // The key is new, unless a compaction hides the delete of an earlier run.
-  return !has_written && accepted < last.compact_revision();
+  if (accepted >= last.compact_revision()) return false;
+  // A compaction may hide the delete. Only the message then tells an undo from a new key.
+  ASSIGN_OR_RETURN(const auto later, LastChangeOf(client, key, "", changed_at));
+  return later.changes().empty() ||
+         later.changes(0).message().starts_with(store::kUndoMessageStart);
 }
 
 }  // namespace
@@ -115,8 +119,7 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
     // An earlier run may have written the key, and the cluster may have undone that run.
     const datum::config::Change* const datum = plan.present().Find(key);
     if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
-    ASSIGN_OR_RETURN(const bool was_awaited,
-                     WasAwaited(client, plan, key, written != 0, followers));
+    ASSIGN_OR_RETURN(const bool was_awaited, WasAwaited(client, plan, key, revision, followers));
     if (was_awaited) replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();

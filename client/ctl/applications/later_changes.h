@@ -31,7 +31,6 @@ absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client
 struct Follower {
   std::string prefix;
   int64_t accepted = 0;
-  bool may_lack_delete = true;
 };
 
 // `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan has

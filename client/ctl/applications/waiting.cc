@@ -199,8 +199,8 @@ class Waiter {
  private:
   // One that the change kills is then missed, and does not just drop out of the list.
   absl::Status MeetApplications() {
-    ASSIGN_OR_RETURN(
-        listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
+    ASSIGN_OR_RETURN(listing_,
+                     ListApplications(*command_.client, plan_.prefix(), 0, deletes_until_));
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -252,19 +252,23 @@ class Waiter {
   }
 
   std::vector<Follower> Followers(int64_t written) const {
-    // Nobody knows what a newcomer had before it was listed.
-    if (written == 0 && has_newcomer_) return {Follower()};
     std::vector<Follower> all;
     for (const MemberApplications& member : listing_.members()) {
       for (const Application& one : member.applications()) {
-        const int64_t accepted = one.report().accepted_revision();
-        for (const std::string& prefix : one.report().prefixes()) {
-          // A member knows no delete from before it has listed the prefix.
-          const auto last = last_changes_.find(std::max(prefix, plan_.prefix()));
-          const bool is_unsure =
-              last != last_changes_.end() && (accepted < last->second || accepted > deletes_until_);
-          all.push_back({prefix, accepted, one.may_lack_delete() || is_unsure});
-        }
+        for (const std::string& prefix : one.report().prefixes())
+          all.push_back({prefix, one.report().accepted_revision()});
+      }
+    }
+    if (written != 0 || !has_newcomer_) return all;
+    // Nobody knows what a newcomer had before it was listed. The polls may lack its prefixes.
+    const auto last = ListApplications(*command_.client, plan_.prefix(), 0, 0);
+    if (!last.ok()) return {Follower()};
+    const std::set<uint64_t> known = IdsIn(listing_);
+    for (const MemberApplications& member : last->members()) {
+      if (member.left_out() > 0) return {Follower()};
+      for (const Application& one : member.applications()) {
+        if (known.contains(one.report().id())) continue;
+        for (const std::string& prefix : one.report().prefixes()) all.push_back({prefix});
       }
     }
     return all;

@@ -172,12 +172,16 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 
 func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put"} {
+	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put", "writes", "writes compacted"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, 1)
-			r.write("/p/x/a", "1", "/p/x/b", "1", "/p/y/a", "1")
-			wanted := files{"x/a": "1", "x/b": "1", "y/a": "1"}
+			r.write("/p/x/a", "1", "/p/x/b", "1", "/p/y/a", "1", "/p/unread", "1")
+			wanted := files{"x/a": "1", "x/b": "1", "y/a": "1", "unread": "1"}
+			progress := "Nothing was written"
+			if strings.Contains(kind, "writes") {
+				wanted["x/b"], progress = "2", "Written"
+			}
 			if !strings.Contains(kind, "put") {
 				delete(wanted, "x/a")
 				r.ctl("del", "/p/x/a")
@@ -196,8 +200,10 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 			start(t, r.command("sync", t.TempDir(), prefixes[0], "--exec-timeout=5m", slow))
 			r.awaitApplications("/p/", 1)
 			second := start(t, r.command("apply", folder(t, wanted), "--prefix=/p", "--prune", "--wait", "--wait-timeout=5m"))
-			second.await("Nothing was written")
-			r.write("/p/x/a", "back")
+			second.await(progress)
+			r.ctl("apply", folder(t, files{"x/a": "back"}), "--prefix=/p", "-m", "Undo revision 3, which was refused")
+			// No application has owed an answer for these two.
+			r.write("/p/x/new", "", "/p/unread", "2")
 			if isLate {
 				start(t, r.command("sync", t.TempDir(), prefixes[1]))
 				r.awaitApplications("/p/", 2)
