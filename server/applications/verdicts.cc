@@ -44,21 +44,23 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   silent_members_.clear();
   for (const uint64_t id : listing.removed_ids()) lose(id);
   bool is_cut = false;
-  std::vector<uint64_t> listed;
   std::vector<uint64_t> newcomers;
-  const auto meet = [&](uint64_t id) {
+  const auto meet = [&](uint64_t id, uint64_t member) {
     if (!by_id_.contains(id)) newcomers.push_back(id);
-    return listed.emplace_back(id);
+    sightings_[id] = {member, now};
   };
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_cut = is_cut || member.left_out() > 0;
     for (const Application& application : member.applications()) {
-      sightings_[meet(application.report().id())] = {member.id(), now};
+      meet(application.report().id(), member.id());
       Judge(application);
     }
-    for (const uint64_t id : member.accepted_ids()) by_id_[meet(id)] = {kAccepted};
+    for (const uint64_t id : member.accepted_ids()) {
+      meet(id, member.id());
+      by_id_[id] = {kAccepted};
+    }
     for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
   bool may_return = false;
@@ -73,7 +75,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
       if (state == kPending || (IsAcceptance(state) && !has_survivor_)) by_id_.erase(id);
     }
   }
-  FindSurvivor(listed, now);
+  FindSurvivor(now);
   const bool is_open = is_cut || Has(kPending);
   if (Has(kRefused)) {
     refused_at_ = std::min(refused_at_, now);
@@ -85,27 +87,34 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
 }
 
 // In a crash loop, each new process may accept the keys that it reads first.
-void Verdicts::FindSurvivor(const std::vector<uint64_t>& listed, base::TimePoint now) {
+void Verdicts::FindSurvivor(base::TimePoint now) {
   if (has_survivor_) return;
   const bool misses_some = Has(kGone);
   auto earlier = std::exchange(accepting_since_, {});
-  for (const uint64_t id : listed) {
-    if (!by_id_.contains(id) || !IsAcceptance(by_id_[id].state)) continue;
+  for (const auto& [id, verdict] : by_id_) {
+    if (!IsAcceptance(verdict.state)) continue;
+    if (const Sighting& last = sightings_[id]; last.listed_at != now) {
+      has_survivor_ |= WentWithMember(last);
+      continue;
+    }
     accepting_since_[id] = earlier.try_emplace(id, now).first->second;
     has_survivor_ |= !misses_some || now - accepting_since_[id] >= kTimeToMove;
   }
   if (has_survivor_) accepting_since_.clear();
 }
 
-bool Verdicts::MayReturn(Sighting* last, base::TimePoint now) const {
+bool Verdicts::WentWithMember(const Sighting& last) const {
   // After a stall, a member needs a moment to see which connections have ended.
   constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
-  last->missed_at = std::min(last->missed_at, now);
-  const auto lost = lost_at_.find(last->member);
+  const auto lost = lost_at_.find(last.member);
   const base::TimePoint fault_at =
       lost == lost_at_.end() ? stalled_at_ : std::max(stalled_at_, lost->second);
-  const bool went_with_member = last->listed_at <= fault_at + kTimeToNotice;
-  return now - last->missed_at < (went_with_member ? kTimeToReturn : kTimeToMove);
+  return last.listed_at <= fault_at + kTimeToNotice;
+}
+
+bool Verdicts::MayReturn(Sighting* last, base::TimePoint now) const {
+  last->missed_at = std::min(last->missed_at, now);
+  return now - last->missed_at < (WentWithMember(*last) ? kTimeToReturn : kTimeToMove);
 }
 
 void Verdicts::Judge(const Application& application) {

@@ -62,7 +62,8 @@ class Verdicts {
   // 0 if the change does not concern the application.
   int64_t NeededBy(const datum::applications::ReportRequest& report);
   void Judge(const datum::applications::Application& application);
-  void FindSurvivor(const std::vector<uint64_t>& listed, base::TimePoint now);
+  void FindSurvivor(base::TimePoint now);
+  bool WentWithMember(const Sighting& last) const;
   bool MayReturn(Sighting* last, base::TimePoint now) const;
   bool Has(State state) const;
   // Then nobody has judged the stored keys.
@@ -78,7 +79,7 @@ class Verdicts {
   std::map<uint64_t, Sighting> sightings_;
   // When each member was last unreachable or just removed.
   std::map<uint64_t, base::TimePoint> lost_at_;
-  // An application has accepted while none was missing, or has stayed for kTimeToMove since.
+  // An application has accepted while none was missing, or has not ended within kTimeToMove.
   bool has_survivor_ = false;
   // Until then, the listed applications that have accepted.
   std::map<uint64_t, base::TimePoint> accepting_since_;
