@@ -10,11 +10,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/crc32c.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/files/child.h"
+#include "client/ctl/files/child_guard.h"
 #include "client/ctl/text.h"
 
 namespace client {
@@ -53,6 +55,14 @@ Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
 bool Installer::NoteKeys(const KeysAtMoment& keys) {
   if (report_.had_keys() || (keys.datums.empty() && folder_.Current().empty())) return false;
   report_.set_had_keys(true);
+  return true;
+}
+
+bool Installer::AwaitKilledRun(const Question& gives_up) const {
+  if (!ChildGuard::IsActiveIn(folder_.versions())) return false;
+  std::cerr << "Waiting for the reload of a killed run\n";
+  while (!gives_up() && ChildGuard::IsActiveIn(folder_.versions()))
+    absl::SleepFor(absl::Milliseconds(50));
   return true;
 }
 
@@ -261,20 +271,21 @@ absl::Status Installer::Keep(const SyncedFolder::Path& version, int64_t revision
 // A run without the flag leaves the reload to the next run that has it.
 absl::Status Installer::Reload(const SyncedFolder::Path& version) const {
   if (wanted_.reload.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(RunHook("--reload", wanted_.reload, version));
+  RETURN_IF_ERROR(RunHook("--reload", wanted_.reload, version, folder_.versions()));
   return folder_.SetOwesReload(false);
 }
 
 // The command gets a path and a number that this process has made, and nothing of the keys.
 absl::Status Installer::RunHook(const char* flag, const std::string& command,
-                                const SyncedFolder::Path& version) const {
+                                const SyncedFolder::Path& version,
+                                const std::string& guarded_in) const {
   if (command.empty()) return absl::OkStatus();
   const auto ran = RunChild({.words = {"/bin/sh", "-c", command},
                              .variables = {"DATUM_DIR=" + SyncedFolder::FolderOf(version).string(),
                                            "DATUM_REVISION=" + SyncedFolder::RevisionOf(version)},
                              .timeout = wanted_.timeout,
                              .output_bytes_max = kCommandOutputBytes,
-                             .guarded_in = folder_.versions()});
+                             .guarded_in = guarded_in});
   if (ran.ok()) return absl::OkStatus();
   return absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
 }

@@ -42,6 +42,8 @@ class Installer {
   bool NoteKeys(const KeysAtMoment& keys);
   bool WantsRetry() const { return clock_.Now() >= retry_at_; }
 
+  // Waits for the reload of a killed run. Returns false if there was none.
+  bool AwaitKilledRun(const Question& gives_up) const;
   // A trial is not begun if `may_have_ended` is true after its check.
   void Take(KeysAtMoment keys, const Question& may_have_ended = nullptr);
   // The next member may have been restored, so that the same numbers mean other revisions.
@@ -71,7 +73,7 @@ class Installer {
   absl::Status Keep(const SyncedFolder::Path& version, int64_t revision) const;
   absl::Status Reload(const SyncedFolder::Path& version) const;
   absl::Status RunHook(const char* flag, const std::string& command,
-                       const SyncedFolder::Path& version) const;
+                       const SyncedFolder::Path& version, const std::string& guarded_in = "") const;
 
   const SyncArguments& wanted_;
   const std::string prefix_;

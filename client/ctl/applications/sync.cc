@@ -21,7 +21,6 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
-#include "client/ctl/files/child_guard.h"
 #include "client/ctl/text.h"
 #include "client/subscription.h"
 
@@ -85,6 +84,8 @@ class SyncLoop {
       if (subscription == nullptr) {
         ASSIGN_OR_RETURN(subscription, Subscription::Open(*client, installer_.report(), revision));
       }
+      // Only now, so that a wait for the applications does not take this one for dead.
+      if (installer_.AwaitKilledRun([&] { return stops_.load(); })) continue;
       installer_.Take(std::move(keys), [&] { return stops_ || subscription->HasTrialOrEnd(); });
       subscription->Report(installer_.report());
       for (bool changed = false; !changed && !stops_ && !installer_.WantsRetry();) {
@@ -137,12 +138,10 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
     RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
   ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
-  if (ChildGuard::IsActiveIn(folder->versions()))
-    std::cerr << "Waiting for a command of a killed run\n";
-  while (ChildGuard::IsActiveIn(folder->versions())) absl::SleepFor(absl::Milliseconds(50));
   // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
   Installer installer(wanted, prefix, folder.get());
+  if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });
   installer.LeaveTrial();
   if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
   ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));

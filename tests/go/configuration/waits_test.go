@@ -390,6 +390,23 @@ func TestABusyApplicationOutlastsAStallOfTheCluster(t *testing.T) {
 	r.holds("/p/", files{"a": "new"})
 }
 
+func TestSyncIsListedWhileItWaitsForAKilledRun(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1")
+	home := t.TempDir()
+	words := []string{"sync", home + "/conf", "--prefix=/p", "--exec-timeout=1h",
+		"--reload=cd " + home + "; mkdir busy || exit 0; while [ -e busy ]; do sleep .1; done"}
+	first := start(t, r.command(words...))
+	must.Happen(t, "the reload", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
+	first.kill()
+	second := start(t, r.command(append(words, "--name=second")...))
+	second.await("of a killed run")
+	must.Happen(t, "the report", func() bool { return strings.Contains(r.ctl("applications", "/p/"), "second") })
+	signalAll([]*program{second}, syscall.SIGTERM)
+	second.ends(0, "")
+}
+
 func TestAValueThatCausesACrashLoopIsUndone(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
