@@ -13,6 +13,7 @@
 #include "store/kv/txn.h"
 #include "store/policy/plans.h"
 #include "store/policy/review.h"
+#include "store/policy/stages.h"
 
 namespace server::policy {
 namespace {
@@ -32,6 +33,9 @@ absl::StatusOr<std::string> ObstacleOf(const store::View& view, const store::Pro
   if (!branches.front()) return ChangedKeysIn(view, RequestOfPlan(plan));
   if (!store::CheckAuthor(plan, *view.auth, *view.policy->policies, record).ok())
     return "its author may no longer propose it";
+  if (!store::CheckStages(plan, *view.policy->policies, record.proposal().rollout().strategy())
+           .ok())
+    return store::kOtherStagesNow;
   return find_broken(record.proposal().id(), plan);
 }
 

@@ -52,19 +52,13 @@ absl::Status ClosedError(const Proposal& proposal) {
 
 absl::Status CheckWantedRollout(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
                                 const datum::policy::Command::Propose& wanted) {
-  if (!wanted.has_strategy()) return absl::OkStatus();
   for (const etcdserverpb::RequestOp& edit : plan.success()) {
     const Policy* const review = wanted.begins() ? policies.ReviewOf(KeyOfEdit(edit)) : nullptr;
     if (review != nullptr) return ReviewNeeded(*review);
   }
-  const auto& own = wanted.strategy().stages();
-  const Strategy strategy = StrategyFor(plan, policies, wanted.strategy());
-  const auto& all = strategy.stages();
-  if (all.empty())
+  if (wanted.has_strategy() && StrategyFor(plan, policies, wanted.strategy()).stages().empty())
     return ErrorStatus(Error::kNoRollout, "neither the request nor a policy has stages");
-  return own.empty() || std::equal(own.begin(), own.end(), all.begin(), all.end())
-             ? absl::OkStatus()
-             : StagesNeeded(strategy);
+  return CheckStages(plan, policies, wanted.strategy());
 }
 
 void AddWait(const datum::config::Wait& added, Proposal* proposal) {
@@ -146,9 +140,10 @@ absl::StatusOr<std::string> WhyOutdated(const etcdserverpb::TxnRequest& plan, co
   const std::string strategy = proposal.rollout().strategy().SerializeAsString();
   CountApprovals(plan, auth, policies, &record);
   if (proposal.approvers_size() < proposal.approvals_needed()) return "it needs more approvals now";
-  return proposal.rollout().strategy().SerializeAsString() == strategy
+  const Strategy& now = proposal.rollout().strategy();
+  return now.SerializeAsString() == strategy && CheckStages(plan, policies, now).ok()
              ? ""
-             : "a policy asks for other stages now";
+             : kOtherStagesNow;
 }
 
 absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverpb::TxnRequest& plan,
@@ -267,6 +262,9 @@ absl::StatusOr<Proposal> Review::Approve(const etcdserverpb::InternalRaftRequest
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(plan_, *parts_.keys));
   if (!branches.front()) return Save(Proposal::OUTDATED);
   RETURN_IF_ERROR(CheckPuts(plan_, command.checked_edition()));
+  if (!CheckStages(plan_, policies(), proposal().rollout().strategy()).ok())
+    return ErrorStatus(Error::kStagesNeeded, std::string(kOtherStagesNow) +
+                                                 ". Withdraw the proposal, and propose it again");
   AddApproval();
   if (proposal().approvers_size() < proposal().approvals_needed()) return Save(Proposal::OPEN);
   if (!proposal().has_rollout()) return WriteNow(write);

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -27,28 +28,57 @@ absl::Status InvalidRollout(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat("datum: the rollout is not valid: ", parts...));
 }
 
-// The first stages of all policies come first, with the most careful one ahead.
-std::vector<std::string> MergedStages(const std::set<const Policy*>& policies) {
-  std::set<std::tuple<int, Stage::Kind, int, std::string>> all;
-  for (const Policy* policy : policies) {
-    for (int place = 0; const std::string& text : policy->rollout().stages())
-      all.emplace(place++, Stage::Of(text).kind, Stage::Of(text).number, text);
+std::set<const Policy*> PoliciesWithStages(const etcdserverpb::TxnRequest& plan,
+                                           const PolicySet& policies) {
+  std::set<const Policy*> asking;
+  for (const etcdserverpb::RequestOp& edit : plan.success()) {
+    policies.Find(KeyOfEdit(edit), [&](const Policy& policy) {
+      if (policy.has_rollout()) asking.insert(&policy);
+      return false;
+    });
   }
-  Strategy merged;
-  // Nobody knows whether a count is below another policy's share or label.
-  const auto begins_with_count = [](const Policy* one) {
-    return Stage::Of(one->rollout().stages(0)).kind == Stage::kCount;
+  return asking;
+}
+
+struct Merge {
+  std::vector<std::string> stages;
+  // Why they do not satisfy each policy. Empty if they do.
+  std::string conflict;
+};
+
+// Each step takes the smallest of the policies' next stages, so no policy skips those of another.
+Merge MergedStages(const std::set<const Policy*>& policies) {
+  std::set<std::tuple<Stage::Kind, int, std::string, const Policy*, int>> next;
+  const auto advance = [&](const Policy* policy, int place) {
+    if (place == policy->rollout().stages_size()) return;
+    const std::string& text = policy->rollout().stages(place);
+    next.emplace(Stage::Of(text).kind, Stage::Of(text).number, text, policy, place);
   };
-  if (std::ranges::any_of(policies, begins_with_count) &&
-      !std::ranges::all_of(policies, begins_with_count))
+  for (const Policy* policy : policies) advance(policy, 0);
+  std::string conflict;
+  Strategy merged;
+  // Nobody knows whether a count is below another policy's share.
+  if (!next.empty() && std::get<0>(*next.begin()) == Stage::kCount &&
+      std::get<0>(*next.rbegin()) != Stage::kCount)
     merged.add_stages("1");
-  for (const auto& [place, kind, number, text] : all) {
+  while (!next.empty()) {
+    const auto [kind, number, text, policy, place] = *next.begin();
+    for (const auto& each : std::exchange(next, {})) {
+      const auto& [other_kind, other_number, other_text, other, other_place] = each;
+      advance(other, other_place + (other_text == text ? 1 : 0));
+      // A count or a share may choose applications without the label.
+      if (conflict.empty() && other_text != text && other_text != "100%" &&
+          (kind == Stage::kLabel || other_kind == Stage::kLabel))
+        conflict = absl::StrCat("the policy ", NameOfPolicy(*policy), " asks for the stage ", text,
+                                " where ", NameOfPolicy(*other), " asks for ", other_text);
+    }
     if (std::count(merged.stages().begin(), merged.stages().end(), text) > 0) continue;
     merged.add_stages(text);
+    if (merged.stages_size() > kStagesMax) conflict = "its policies have too many stages together";
     // An author must be able to name these stages.
     if (!CheckStrategy(merged).ok()) merged.mutable_stages()->RemoveLast();
   }
-  return {merged.stages().begin(), merged.stages().end()};
+  return {{merged.stages().begin(), merged.stages().end()}, conflict};
 }
 
 }  // namespace
@@ -92,23 +122,27 @@ absl::Status CheckStrategy(const Strategy& strategy) {
 
 Strategy StrategyFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
                      Strategy wanted) {
-  std::set<const Policy*> asking;
-  for (const etcdserverpb::RequestOp& edit : plan.success()) {
-    policies.Find(KeyOfEdit(edit), [&](const Policy& policy) {
-      if (policy.has_rollout()) asking.insert(&policy);
-      return false;
-    });
-  }
+  const std::set<const Policy*> asking = PoliciesWithStages(plan, policies);
   for (const Policy* policy : asking) {
     wanted.set_bake_ms(std::max(wanted.bake_ms(), OrOneMinute(policy->rollout().bake_ms())));
     wanted.set_timeout_ms(std::max(wanted.timeout_ms(), policy->rollout().timeout_ms()));
   }
   wanted.set_bake_ms(OrOneMinute(wanted.bake_ms()));
-  const std::vector<std::string> first = MergedStages(asking);
-  if (std::ssize(first) > wanted.stages_size() ||
-      !std::equal(first.begin(), first.end(), wanted.stages().begin()))
-    wanted.mutable_stages()->Assign(first.begin(), first.end());
+  if (!wanted.stages().empty()) return wanted;
+  for (const std::string& text : MergedStages(asking).stages) wanted.add_stages(text);
   return wanted;
+}
+
+absl::Status CheckStages(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
+                         const Strategy& wanted) {
+  const auto [first, conflict] = MergedStages(PoliciesWithStages(plan, policies));
+  if (!conflict.empty())
+    return ErrorStatus(Error::kStagesNeeded,
+                       conflict + ". Split the change, or give the policies the same stages");
+  const auto& own = wanted.stages();
+  const bool begins_so =
+      std::ssize(first) <= own.size() && std::equal(first.begin(), first.end(), own.begin());
+  return own.empty() || begins_so ? absl::OkStatus() : StagesNeeded(StrategyFor(plan, policies));
 }
 
 absl::Status StagesNeeded(const Strategy& strategy) {

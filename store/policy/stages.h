@@ -32,10 +32,17 @@ struct Stage {
 // A strategy without stages passes. Errors: InvalidArgument.
 absl::Status CheckStrategy(const Strategy& strategy);
 
-// `wanted` with all that the policies of the plan ask for. Their stages replace those of `wanted`,
-// unless these begin with them.
+// `wanted` with the times that the policies of the plan ask for, and with their stages if it has
+// none.
 Strategy StrategyFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
                      Strategy wanted = {});
+
+// Errors: kStagesNeeded if `wanted` has stages that do not begin with those of the policies, or if
+// no stages satisfy all policies.
+absl::Status CheckStages(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
+                         const Strategy& wanted);
+
+inline constexpr char kOtherStagesNow[] = "a policy asks for other stages now";
 
 // kStagesNeeded, with what to do instead.
 absl::Status StagesNeeded(const Strategy& strategy);

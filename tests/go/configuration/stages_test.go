@@ -314,6 +314,21 @@ func TestPoliciesAskForStagesAndLetTheUndoPass(t *testing.T) {
 	})
 }
 
+func TestNoPolicyReplacesOtherStages(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	ann := r.becomeRootBesideAnn("readwrite")
+	ann.says(0, "put", "/p/a", "new", "--propose", "--rollout=zone=test,50%")
+	r.ctl("policy", "set", "/p/", "--rollout=25%,50%")
+	r.refused("other stages now", "proposal", "approve", "1")
+	r.has(r.ctl("proposal", "show", "1"), "zone=test,50%", "other stages now")
+	r.ctl("policy", "set", "/p/a", "--rollout=100%")
+	ann.refused("--rollout 25%,50%,100%", "put", "/p/a", "new", "--propose", "--rollout=25%,100%")
+	r.ctl("policy", "set", "/p/a", "--rollout=zone=test")
+	ann.refused("asks for the stage zone=test where", "put", "/p/a", "new", "--propose")
+	r.says(0, "put", "/p/a", "new", "--bypass=outage")
+}
+
 func TestTheEndOfATrialBringsNoReplacedValueBack(t *testing.T) {
 	t.Parallel()
 	f := newSynced(newRig(t, 1), 1)
