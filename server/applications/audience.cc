@@ -112,9 +112,15 @@ Audience::Reports Audience::Order(Reports others, const Reports& canaries) const
   });
   auto chosen = TriersByProgram(canaries);
   std::set<size_t> untried = UntriedKeys(canaries);
-  std::map<const Report*, std::tuple<bool, bool, int>> ranks;
-  for (const Report* one : others)
-    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one), chosen[ProgramOf(one->name())]++};
+  std::map<const Report*, std::tuple<bool, bool, double>> ranks;
+  auto totals = chosen;
+  for (const Report* one : others) ++totals[ProgramOf(one->name())];
+  for (const Report* one : others) {
+    // By share, so that a stage does not take all instances of a small program.
+    const std::string_view program = ProgramOf(one->name());
+    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one),
+                  static_cast<double>(chosen[program]++) / totals[program]};
+  }
   std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
   return others;
 }

@@ -253,6 +253,20 @@ TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   EXPECT_EQ(lack({}, {all[2]}), R"(no instance of "web" has tried it)");
 }
 
+TEST(AudienceTest, HalfOfTheFleetLeavesAnInstanceOfASmallProgram) {
+  std::vector<ReportRequest> fleet(16);
+  Audience::Reports all;
+  for (ReportRequest& one : fleet) {
+    one.set_id(all.size());
+    one.set_tries(true);
+    one.set_name(all.size() < 2 ? "billing" : "web");
+    all.push_back(&one);
+  }
+  const Audience::Reports ordered = Audience({"a"}).Order(all, {});
+  EXPECT_EQ(ordered[0], all[0]);
+  EXPECT_EQ(ordered[8], all[1]);
+}
+
 TEST(AudienceTest, ARetryChoosesTheCanaryThatIsStillReturning) {
   std::vector<ReportRequest> fleet(3);
   Audience::Reports all;
