@@ -16,8 +16,12 @@
 namespace client {
 namespace {
 
-// The revision of each key. 0 if it does not exist.
-using Revisions = std::map<std::string, int64_t>;
+// Both are 0 if the key does not exist.
+struct KeyRevisions {
+  int64_t created = 0;
+  int64_t changed = 0;
+};
+using Revisions = std::map<std::string, KeyRevisions>;
 
 // The keys of the plan, and the new ones that it would have deleted. Errors: Restored() if another
 // write has got the number `written`.
@@ -25,7 +29,7 @@ absl::StatusOr<Revisions> ReadRevisions(const Client& client, const Plan& plan, 
   Revisions all;
   std::map<std::string_view, std::string_view> values;
   for (const datum::config::Edit& edit : plan.edits()) {
-    all[edit.key()] = 0;
+    all[edit.key()] = {};
     values[edit.key()] = edit.value();
   }
   bool is_restored = false;
@@ -37,7 +41,7 @@ absl::StatusOr<Revisions> ReadRevisions(const Client& client, const Plan& plan, 
     const bool is_spared =
         plan.Excludes(datum.key()) || (plan.spares_leases() && datum.lease() != 0);
     if (all.contains(datum.key()) || (is_new && plan.owns_prefix() && !is_spared))
-      all[datum.key()] = datum.mod_revision();
+      all[datum.key()] = {datum.create_revision(), datum.mod_revision()};
     return false;
   };
   RETURN_IF_ERROR(ReadPrefix(client, plan.prefix(), std::nullopt, note).status());
@@ -57,13 +61,15 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
 
 // True if a follower of the key may not have had the key as the plan has found it.
 absl::StatusOr<bool> WasAwaited(const Client& client, const Plan& plan, const std::string& key,
-                                int64_t changed_at, const std::vector<Follower>& followers) {
+                                int64_t created_at, const std::vector<Follower>& followers) {
   const int64_t planned_at = plan.present().revision;
   const datum::config::Change* const datum = plan.present().Find(key);
   int64_t accepted = planned_at;
+  bool may_lack_delete = false;
   for (const Follower& one : followers) {
-    if (key.starts_with(one.prefix))
-      accepted = std::min(accepted, one.accepted > planned_at ? 0 : one.accepted);
+    if (!key.starts_with(one.prefix)) continue;
+    accepted = std::min(accepted, one.accepted > planned_at ? 0 : one.accepted);
+    may_lack_delete |= one.may_lack_delete || accepted == 0;
   }
   if (datum != nullptr) return accepted < datum->mod_revision();
   if (accepted == planned_at) return false;
@@ -71,9 +77,9 @@ absl::StatusOr<bool> WasAwaited(const Client& client, const Plan& plan, const st
   if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
   if (accepted >= last.compact_revision()) return false;
   // A compaction may hide the delete. Only the message then tells an undo from a new key.
-  ASSIGN_OR_RETURN(const auto later, LastChangeOf(client, key, "", changed_at));
-  return later.changes().empty() ||
-         later.changes(0).message().starts_with(store::kUndoMessageStart);
+  ASSIGN_OR_RETURN(const auto later, LastChangeOf(client, key, "", created_at));
+  if (later.changes().empty() || later.compact_revision() >= created_at) return may_lack_delete;
+  return later.changes(0).message().starts_with(store::kUndoMessageStart);
 }
 
 }  // namespace
@@ -107,11 +113,12 @@ absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t wr
 absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
                               const std::vector<Follower>& followers) {
   ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client, plan, written));
-  Revisions own;
+  std::map<std::string, int64_t> own;
   for (const std::string& key : plan.Keys(Plan::kChanged)) own[key] = written;
   for (const std::string& key : plan.Keys(Plan::kDeleted)) own[key] = 0;
   std::vector<std::string> replaced;
-  for (const auto& [key, revision] : now) {
+  for (const auto& [key, revisions] : now) {
+    const int64_t revision = revisions.changed;
     if (own.contains(key)) {
       if (revision != own[key]) replaced.push_back(key);
       continue;
@@ -119,7 +126,8 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
     // An earlier run may have written the key, and the cluster may have undone that run.
     const datum::config::Change* const datum = plan.present().Find(key);
     if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
-    ASSIGN_OR_RETURN(const bool was_awaited, WasAwaited(client, plan, key, revision, followers));
+    ASSIGN_OR_RETURN(const bool was_awaited,
+                     WasAwaited(client, plan, key, revisions.created, followers));
     if (was_awaited) replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();

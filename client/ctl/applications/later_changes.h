@@ -31,6 +31,8 @@ absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client
 struct Follower {
   std::string prefix;
   int64_t accepted = 0;
+  // The hint of its member, which names no key.
+  bool may_lack_delete = false;
 };
 
 // `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan has

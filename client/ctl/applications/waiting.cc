@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -199,8 +200,8 @@ class Waiter {
  private:
   // One that the change kills is then missed, and does not just drop out of the list.
   absl::Status MeetApplications() {
-    ASSIGN_OR_RETURN(listing_,
-                     ListApplications(*command_.client, plan_.prefix(), 0, deletes_until_));
+    ASSIGN_OR_RETURN(
+        listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -246,7 +247,8 @@ class Waiter {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    has_newcomer_ = has_newcomer_ || !std::ranges::includes(IdsIn(listing_), IdsIn(listing));
+    std::ranges::set_difference(IdsIn(listing), IdsIn(listing_),
+                                std::inserter(newcomers_, newcomers_.end()));
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
   }
@@ -256,18 +258,16 @@ class Waiter {
     for (const MemberApplications& member : listing_.members()) {
       for (const Application& one : member.applications()) {
         for (const std::string& prefix : one.report().prefixes())
-          all.push_back({prefix, one.report().accepted_revision()});
+          all.push_back({prefix, one.report().accepted_revision(), one.may_lack_delete()});
       }
     }
-    if (written != 0 || !has_newcomer_) return all;
+    if (written != 0 || newcomers_.empty()) return all;
     // Nobody knows what a newcomer had before it was listed. The polls may lack its prefixes.
     const auto last = ListApplications(*command_.client, plan_.prefix(), 0, 0);
-    if (!last.ok()) return {Follower()};
-    const std::set<uint64_t> known = IdsIn(listing_);
+    if (!last.ok() || !std::ranges::includes(IdsIn(*last), newcomers_)) return {Follower()};
     for (const MemberApplications& member : last->members()) {
-      if (member.left_out() > 0) return {Follower()};
       for (const Application& one : member.applications()) {
-        if (known.contains(one.report().id())) continue;
+        if (!newcomers_.contains(one.report().id())) continue;
         for (const std::string& prefix : one.report().prefixes()) all.push_back({prefix});
       }
     }
@@ -343,7 +343,7 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  bool has_newcomer_ = false;
+  std::set<uint64_t> newcomers_;
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.

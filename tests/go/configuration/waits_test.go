@@ -172,7 +172,8 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 
 func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put", "writes", "writes compacted"} {
+	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put", "writes", "writes compacted",
+		"compacted rewritten", "writes erased", "late put leaves"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, 1)
@@ -202,11 +203,26 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 			second := start(t, r.command("apply", folder(t, wanted), "--prefix=/p", "--prune", "--wait", "--wait-timeout=5m"))
 			second.await(progress)
 			r.ctl("apply", folder(t, files{"x/a": "back"}), "--prefix=/p", "-m", "Undo revision 3, which was refused")
-			// No application has owed an answer for these two.
-			r.write("/p/x/new", "", "/p/unread", "2")
+			if strings.Contains(kind, "rewritten") {
+				r.write("/p/x/a", "again")
+			}
+			if strings.Contains(kind, "erased") {
+				r.write("/other", "")
+				r.compact()
+			}
+			r.write("/p/x/new", "")
 			if isLate {
-				start(t, r.command("sync", t.TempDir(), prefixes[1]))
+				late := start(t, r.command("sync", t.TempDir(), prefixes[1]))
 				r.awaitApplications("/p/", 2)
+				if strings.Contains(kind, "leaves") {
+					r.awaitTriers("/p/x/", 1)
+					// The command lists the applications at least twice a second.
+					time.Sleep(5 * time.Second)
+					late.kill()
+				}
+			}
+			if !strings.Contains(kind, "leaves") {
+				r.write("/p/unread", "2")
 			}
 			must.Succeed(t, os.Remove(gate))
 			second.ends(1, "accepted by")
