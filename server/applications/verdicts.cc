@@ -94,7 +94,8 @@ void Verdicts::FindSurvivor(base::TimePoint now) {
   for (const auto& [id, verdict] : by_id_) {
     if (!IsAcceptance(verdict.state)) continue;
     if (const Sighting& last = sightings_[id]; last.listed_at != now) {
-      has_survivor_ |= WentWithMember(last);
+      const bool has_just_gone = earlier.contains(id) || now - last.listed_at <= kTimeToNotice;
+      has_survivor_ |= has_just_gone && WentWithMember(last);
       continue;
     }
     accepting_since_[id] = earlier.try_emplace(id, now).first->second;
@@ -104,8 +105,6 @@ void Verdicts::FindSurvivor(base::TimePoint now) {
 }
 
 bool Verdicts::WentWithMember(const Sighting& last) const {
-  // After a stall, a member needs a moment to see which connections have ended.
-  constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
   const auto lost = lost_at_.find(last.member);
   const base::TimePoint fault_at =
       lost == lost_at_.end() ? stalled_at_ : std::max(stalled_at_, lost->second);

@@ -46,6 +46,9 @@ class Verdicts {
   int size() const { return static_cast<int>(by_id_.size()); }
 
  private:
+  // The ends of connections show a moment before or after the fault of their member.
+  static constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
+
   enum State { kAccepted, kRestarts, kCanary, kRefused, kPending, kGone };
   struct Verdict {
     State state = kPending;

@@ -160,6 +160,15 @@ TEST_F(VerdictsTest, AnAcceptanceOutlastsTheLossOfItsMember) {
   EXPECT_EQ(verdicts_.Result().accepted(), 1);
 }
 
+TEST_F(VerdictsTest, ALaterLossOfItsMemberRevivesNoAcceptance) {
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1")));
+  EXPECT_FALSE(EndsAt(2, "members { id: 5 accepted_ids: 2 }"));
+  EXPECT_FALSE(EndsAt(3, "members { id: 5 }"));
+  EXPECT_FALSE(EndsAt(6, "members { id: 5 outcome: UNREACHABLE }"));
+  EXPECT_TRUE(EndsAt(13, ""));
+  EXPECT_EQ(verdicts_.Result().accepted(), 0);
+}
+
 TEST_F(VerdictsTest, ANewcomerCountsOnceTheLostApplicationIsBack) {
   EXPECT_FALSE(EndsAt(1, Listed("id: 1") + Listed("id: 2")));
   EXPECT_FALSE(EndsAt(2, Listed("id: 2")));
