@@ -181,7 +181,7 @@ void Installer::PlanReload() {
 }
 
 void Installer::RepeatReload() {
-  if (!WantsRetry() || !folder_.OwesReload()) return;
+  if (!WantsRetry() || !folder_.OwesReload() || ChildGuard::IsActiveIn(folder_.versions())) return;
   Reload(folder_.Current()).IgnoreError();
   retry_pause_ = std::min(2 * retry_pause_, kLongestRetry);
   retry_at_ = clock_.Now() + retry_pause_;
