@@ -204,6 +204,8 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   for (const auto& [id, record] : parts_.table->state()->proposals) {
     const Proposal& other = record->proposal();
     if (other.digest() != wanted.digest() || !IsAuthor(*parts_.caller, *record)) continue;
+    // The digest lacks the stages that came from policies.
+    if (!CheckStages(plan, policies(), other.rollout().strategy()).ok()) continue;
     if (ProposalAt(parts_.time_ms, other).state() == Proposal::OPEN) return other;
   }
   record_.set_author(SignatureOf(*parts_.caller));
