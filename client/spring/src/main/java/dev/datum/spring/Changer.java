@@ -216,7 +216,7 @@ final class Changer {
       }
       // Its listeners may act on the values, so they come after all beans that can refuse.
       bean = "the refresh";
-      Cloud.announceRefresh(context);
+      check.accept(() -> Cloud.announceRefresh(context));
       renewal.noteUnseen(old.busy(), changes);
       scoped.keepForGood(old.stayed());
     } catch (RuntimeException error) {
@@ -226,7 +226,7 @@ final class Changer {
             switchTo(before, trials, Update::undo, renewed);
             showNew.accept(false);
           };
-      takeBack(changes, old, probes, back);
+      takeBack(changed, changes, old, probes, back);
       throw Refusal.of(bean, error);
     } finally {
       held.close();
@@ -245,7 +245,11 @@ final class Changer {
   }
 
   private void takeBack(
-      Map<String, Set<String>> changes, Dropped old, List<Probe> probes, Runnable back) {
+      Set<String> changed,
+      Map<String, Set<String>> changes,
+      Dropped old,
+      List<Probe> probes,
+      Runnable back) {
     Set<String> busy = renewal.drop(changes, false, back).busy();
     // The calls that were busy before the trial have the right values.
     busy.removeAll(old.busy());
@@ -255,7 +259,7 @@ final class Changer {
         renewal.putBack(probe.bean, old);
       }
     }
-    Cloud.announceRefresh(context);
+    orRestart(changed, () -> Cloud.announceRefresh(context));
     restarts.noteRefusal(changes);
   }
 
