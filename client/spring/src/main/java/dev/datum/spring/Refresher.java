@@ -26,6 +26,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
+import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.context.ApplicationContext;
@@ -113,6 +114,8 @@ final class Refresher
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
+  private volatile boolean hasPassedRunners;
+  private volatile boolean wasReady;
   private volatile Changer changer;
   private volatile Settings settings;
   private volatile Set<String> needsRestart = Set.of();
@@ -158,10 +161,15 @@ final class Refresher
         && event.getClass().getSimpleName().equals("EnvironmentChangeEvent")) {
       changer.restarts.keepForGood(needsRestart);
     }
+    if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
+      hasPassedRunners = true;
+    }
     // This comes after all listeners have got the ApplicationReadyEvent.
     if (event instanceof AvailabilityChangeEvent<?> change
         && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
-        && change.getSource() == context) {
+        && change.getSource() == context
+        && !wasReady) {
+      wasReady = hasPassedRunners;
       reads.noteLateReader(0, List.of());
       reads.endStart();
       endStart();
