@@ -33,6 +33,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"slow callback":      made.outlastATokenInJava,
 		"twenty":             made.rollOutToTwenty,
 		"trials in Java":     made.tryInJava,
+		"trials in Spring":   made.tryInSpring,
 		"trials with koanf":  made.tryWithKoanf,
 		"schemas":            made.compareSchemaWithBinder,
 		"effects":            made.compareEffectsWithRuns,

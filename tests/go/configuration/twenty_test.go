@@ -197,6 +197,24 @@ func (p projects) tryInJava(t *testing.T) {
 	})
 }
 
+func (p projects) tryInSpring(t *testing.T) {
+	f := &twenty{rig: newRig(t, 1), projects: p, home: t.TempDir()}
+	f.write("/shop/application.yml", shopWith("hello"))
+	gate := t.TempDir()
+	f.programs[0] = f.startSpring(f.rig, "lib/*:cloud", freeAddress(f),
+		"--spring.profiles.active=clumsy --management.endpoint.health.probes.enabled=true --gate="+gate)
+	f.awaitTriers("/shop/", 1)
+	early := start(t, f.command("put", "/shop/application.yml", shopWith("early"), "--rollout=1", "--bake=1ms", "--health-timeout=5m"))
+	early.await("gives no sign of health")
+	must.Succeed(t, os.Remove(gate))
+	early.ends(0, "Written as revision 3")
+
+	f.rollOut(shopWith("grown"), "1", "1h")
+	f.uses(0, "grown")
+	f.ctl("rollout", "abort", "2")
+	f.uses(0, "early")
+}
+
 func (p projects) tryWithKoanf(t *testing.T) {
 	r := newRig(t, 1)
 	r.write("/t/once.yml", "a: 1", "/t/watched.yml", "a: 1")

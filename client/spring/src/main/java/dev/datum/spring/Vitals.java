@@ -23,6 +23,8 @@ final class Vitals implements HealthCheck {
   private volatile boolean wasReady;
   private volatile boolean isBroken;
   private volatile boolean isClosing;
+  // At the last check.
+  private volatile boolean isStarting;
 
   Vitals(ApplicationContext context) {
     this.context = context;
@@ -46,12 +48,21 @@ final class Vitals implements HealthCheck {
   }
 
   @Override
+  public boolean isStarting() {
+    return isStarting;
+  }
+
+  @Override
   public void check() throws InterruptedException {
     Map<String, String> troubles = new TreeMap<>();
-    if (wasLive && !isClosing) {
+    // The start may end during the check.
+    final boolean isLive = wasLive;
+    final boolean isReady = wasReady;
+    if (isLive && !isClosing) {
       troubles.putAll(new Actuator(context).troubles());
     }
-    troubles.keySet().removeIf(name -> !wasReady && name.startsWith("readinessState"));
+    isStarting =
+        !isLive || !isReady && troubles.keySet().removeIf(it -> it.startsWith("readinessState"));
     if (isBroken) {
       troubles.put("livenessState", "BROKEN");
     }

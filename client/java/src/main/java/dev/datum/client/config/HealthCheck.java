@@ -6,4 +6,9 @@ package dev.datum.client.config;
 public interface HealthCheck {
   /** An exception fails the rollout. The check runs on its own thread, beside other callbacks. */
   void check() throws Exception;
+
+  /** While this is true, a good check is no sign of health, and the bake time does not begin. */
+  default boolean isStarting() {
+    return false;
+  }
 }

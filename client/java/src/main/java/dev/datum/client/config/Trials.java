@@ -138,6 +138,10 @@ final class Trials {
         long tried = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
         if (options.health != null && checker == Thread.currentThread()) {
           options.health.check();
+          if (options.health.isStarting()) {
+            began = System.nanoTime();
+            continue;
+          }
         }
         unlessDropped(() -> reporter.noteTried(tried));
       } catch (Throwable failure) {
