@@ -114,7 +114,6 @@ final class Refresher
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
-  private volatile boolean hasPassedRunners;
   private volatile boolean wasReady;
   private volatile Changer changer;
   private volatile Settings settings;
@@ -162,14 +161,15 @@ final class Refresher
       changer.restarts.keepForGood(needsRestart);
     }
     if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
-      hasPassedRunners = true;
+      // A runner may have said so too early.
+      wasReady = false;
     }
     // This comes after all listeners have got the ApplicationReadyEvent.
     if (event instanceof AvailabilityChangeEvent<?> change
         && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
         && change.getSource() == context
         && !wasReady) {
-      wasReady = hasPassedRunners;
+      wasReady = true;
       reads.noteLateReader(0, List.of());
       reads.endStart();
       endStart();
