@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <iostream>
-#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -173,13 +172,13 @@ class Waiter {
     if (plan_.proposal().id() != 0) {
       RETURN_IF_ERROR(AwaitProposal(command_, plan_.proposal()));
       return written == 0 ? absl::OkStatus()
-                          : CheckNotReplaced(*command_.client, plan_, written, Followers(written));
+                          : CheckNotReplaced(*command_.client, plan_, written, Followers());
     }
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
-    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, Followers(written));
+    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, Followers());
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
                                              ". An earlier run has written these keys. "
@@ -202,6 +201,7 @@ class Waiter {
   absl::Status MeetApplications() {
     ASSIGN_OR_RETURN(
         listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
+    met_ = IdsIn(listing_);
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -247,13 +247,32 @@ class Waiter {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    std::ranges::set_difference(IdsIn(listing), IdsIn(listing_),
-                                std::inserter(newcomers_, newcomers_.end()));
+    if (revision == plan_.present().revision) MeetNewcomers(listing);
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
   }
 
-  std::vector<Follower> Followers(int64_t written) const {
+  // For a run without a write. Nobody knows what a newcomer had before it was listed.
+  void MeetNewcomers(const ListResponse& polled) {
+    std::set<uint64_t> ids = IdsIn(polled);
+    std::erase_if(ids, [&](uint64_t id) { return !met_.insert(id).second; });
+    const auto take = [&](const ListResponse& listing) {
+      for (const MemberApplications& member : listing.members()) {
+        for (const Application& one : member.applications()) {
+          const auto& prefixes = one.report().prefixes();
+          if (ids.erase(one.report().id()) > 0)
+            new_prefixes_.insert(prefixes.begin(), prefixes.end());
+        }
+      }
+    };
+    take(polled);
+    // A poll has only the ids of those who have accepted.
+    if (!ids.empty())
+      take(ListApplications(*command_.client, plan_.prefix(), 0, 0).value_or(ListResponse()));
+    if (!ids.empty()) new_prefixes_.insert("");
+  }
+
+  std::vector<Follower> Followers() const {
     std::vector<Follower> all;
     for (const MemberApplications& member : listing_.members()) {
       for (const Application& one : member.applications()) {
@@ -261,16 +280,7 @@ class Waiter {
           all.push_back({prefix, one.report().accepted_revision(), one.may_lack_delete()});
       }
     }
-    if (written != 0 || newcomers_.empty()) return all;
-    // Nobody knows what a newcomer had before it was listed. The polls may lack its prefixes.
-    const auto last = ListApplications(*command_.client, plan_.prefix(), 0, 0);
-    if (!last.ok() || !std::ranges::includes(IdsIn(*last), newcomers_)) return {Follower()};
-    for (const MemberApplications& member : last->members()) {
-      for (const Application& one : member.applications()) {
-        if (!newcomers_.contains(one.report().id())) continue;
-        for (const std::string& prefix : one.report().prefixes()) all.push_back({prefix});
-      }
-    }
+    for (const std::string& prefix : new_prefixes_) all.push_back({prefix});
     return all;
   }
 
@@ -343,11 +353,12 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  std::set<uint64_t> newcomers_;
+  std::set<uint64_t> met_;
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
+  std::set<std::string> new_prefixes_;
   int64_t deletes_until_ = 0;
   std::map<std::string, int64_t> last_changes_;
 };

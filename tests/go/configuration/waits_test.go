@@ -221,9 +221,7 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 					late.kill()
 				}
 			}
-			if !strings.Contains(kind, "leaves") {
-				r.write("/p/unread", "2")
-			}
+			r.write("/p/unread", "2")
 			must.Succeed(t, os.Remove(gate))
 			second.ends(1, "accepted by")
 			second.await(`somebody has changed 1 key ("/p/x/a") again`)
