@@ -6,6 +6,7 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -37,6 +38,17 @@ type set struct {
 	caused error
 }
 
+// peerTraffic shows on which side the messages between connected members get lost.
+func peerTraffic(probe string) string {
+	answer, err := (&http.Client{Timeout: 5 * time.Second}).Get(probe + "/metrics")
+	if err != nil {
+		return err.Error()
+	}
+	defer answer.Body.Close()
+	page, _ := io.ReadAll(answer.Body)
+	return strings.Join(regexp.MustCompile(`(?m)^etcd_network_peer_\w+_total.*`).FindAllString(string(page), -1), "\n")
+}
+
 func newSet(t *testing.T, size int, flags ...string) *set {
 	t.Helper()
 	t.Parallel()
@@ -55,6 +67,9 @@ func newSet(t *testing.T, size int, flags ...string) *set {
 		s.pods, s.probes = append(s.pods, pod), append(s.probes, probe)
 		t.Cleanup(func() {
 			if pod.Running() {
+				if t.Failed() {
+					t.Logf("the traffic of %s:\n%s", name, peerTraffic(probe))
+				}
 				must.Succeed(t, pod.Kill9())
 			}
 			if err := pod.Crashes(); err != nil && err != s.caused {
