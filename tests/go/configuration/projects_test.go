@@ -88,7 +88,7 @@ func build(t testing.TB, project string, names ...string) {
 		source, err := probes.ReadFile("testdata/" + name + ".txt")
 		must.Succeed(t, err)
 		must.Succeed(t, os.WriteFile(filepath.Join(project, name), source, 0o644))
-		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*:jasypt/*:classes' -d . " + name
+		script := "javac -J-XX:TieredStopAtLevel=1 -parameters -cp 'lib/*:jasypt/*:cloud/*:classes' -d . " + name
 		if stem, isGo := strings.CutSuffix(name, ".go"); isGo {
 			script = fmt.Sprintf("mkdir -p cmd/%[1]s; mv %[1]s.go cmd/%[1]s; go mod tidy; go build -o . ./cmd/%[1]s", stem)
 		}
@@ -139,7 +139,7 @@ item jasypt org.jasypt jasypt 1.9.3; for part in "" -starter; do item jasypt com
 </artifactItems></configuration></plugin></plugins></build></project>
 END
 		mvn -q -f more.xml `+dependencyPlugin+"copy")
-	build(t, project, "Pool.java", "Kinds.java", "MortalBean.java")
+	build(t, project, "Pool.java", "Kinds.java", "MortalBean.java", "Clumsy.java")
 	shell(t, project, "mv shop/* classes/shop")
 	return project
 }

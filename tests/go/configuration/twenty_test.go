@@ -211,6 +211,7 @@ func (p projects) tryInSpring(t *testing.T) {
 
 	f.rollOut(shopWith("grown"), "1", "1h")
 	f.uses(0, "grown")
+	must.Succeed(t, os.WriteFile(gate+".throws", nil, 0o600))
 	f.ctl("rollout", "abort", "2")
 	f.uses(0, "early")
 }
