@@ -187,7 +187,7 @@ class Waiter {
     const absl::Status is_own = absl::IsAborted(judged)
                                     ? CheckNotRestored(*command_.client, plan_, written)
                                     : absl::OkStatus();
-    if (is_own == Restored()) return is_own;
+    if (is_own == Restored()) return Restored();
     const bool undoes =
         absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
     const std::string fate = undoes                ? Undo(written, is_own)
