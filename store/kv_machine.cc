@@ -102,7 +102,6 @@ class Reservation {
 
 }  // namespace
 
-
 KvMachine::KvMachine(const KvMachineOptions& options)
     : KvReader(options.cluster_id, options.member_id, options.answer_bytes_max),
       options_(options) {}
@@ -152,7 +151,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   }
   // Nothing can fail from here on.
   if (keep) keep(numbers.applied);
-  cluster_.TakeFrom(&cluster);
+  cluster_.TakeFrom(cluster);
   limits_.TakeFrom(&limits);
   if (!base::Planted("rights-of-replaced-state")) auth_.TakeFrom(auth);
   bench_ = std::move(bench);

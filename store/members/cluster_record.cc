@@ -33,7 +33,6 @@ std::string AlarmKey(Alarm alarm) {
   return key;
 }
 
-
 }  // namespace
 
 absl::Status ClusterRecord::Load(const Reader& state) {
@@ -96,14 +95,14 @@ absl::Status ClusterRecord::LoadConfiguration(const Reader& state) {
   return decoded;
 }
 
-void ClusterRecord::TakeFrom(ClusterRecord* other) {
-  std::scoped_lock lock(mutex_, other->mutex_);
-  members_ = std::move(other->members_);
-  removed_ = std::move(other->removed_);
-  configuration_ = std::move(other->configuration_);
-  configuration_index_ = other->configuration_index_;
-  alarms_ = std::move(other->alarms_);
-  fenced_ = other->fenced();
+void ClusterRecord::TakeFrom(const ClusterRecord& other) {
+  std::scoped_lock lock(mutex_, other.mutex_);
+  members_ = other.members_;
+  removed_ = other.removed_;
+  configuration_ = other.configuration_;
+  configuration_index_ = other.configuration_index_;
+  alarms_ = other.alarms_;
+  fenced_ = other.fenced();
 }
 
 void ClusterRecord::SetConfiguration(const raft::Configuration& configuration, raft::Index index,

@@ -54,8 +54,8 @@ class ClusterRecord {
  public:
   // Replaces the contents by those of `state`. Errors: those of the engine's reads, DataLoss.
   absl::Status Load(const Reader& state);
-  // Replaces the contents by those of `other`.
-  void TakeFrom(ClusterRecord* other);
+  // Replaces the contents by those of `other`, in one step.
+  void TakeFrom(const ClusterRecord& other);
 
   void SetConfiguration(const raft::Configuration& configuration, raft::Index index,
                         PendingWrites* pending);

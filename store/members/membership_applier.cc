@@ -39,7 +39,17 @@ void Show(const Member& member, etcdserverpb::Member* shown) {
 
 }  // namespace
 
+// Other threads plan the next change from the members and their index, so both must change at once.
 absl::Status MembershipApplier::Apply(const raft::Entry& entry, std::string* response) {
+  ClusterRecord draft;
+  draft.TakeFrom(*cluster_);
+  absl::Status applied =
+      MembershipApplier(identity_, pending_, &draft).ApplyInSteps(entry, response);
+  cluster_->TakeFrom(draft);
+  return applied;
+}
+
+absl::Status MembershipApplier::ApplyInSteps(const raft::Entry& entry, std::string* response) {
   const auto command = raft::DecodeConfigurationCommand(entry.command);
   MembershipChange change;
   if (!command ||

@@ -43,6 +43,7 @@ class MembershipApplier {
   absl::Status Publish(const membershippb::ClusterMemberAttrSetRequest& request);
 
  private:
+  absl::Status ApplyInSteps(const raft::Entry& entry, std::string* response);
   absl::Status Change(const datum::membership::MembershipChange& change);
   absl::Status Bootstrap(const datum::membership::Bootstrap& bootstrap);
   absl::Status Add(const Member& member);

@@ -2,7 +2,9 @@
 //
 // Tests the membership in the state: each kind of change, refused changes, and etcd's answers.
 
+#include <atomic>
 #include <string>
+#include <thread>
 
 #include "gtest/gtest.h"
 #include "store/format/errors.h"
@@ -196,6 +198,39 @@ TEST_F(MembershipTest, TheMembershipIsReloaded) {
   EXPECT_EQ(membership.removed, std::set<uint64_t>{3});
   EXPECT_EQ(membership.configuration, Voters({NodeId(1), NodeId(2)}, {NodeId(4)}));
   EXPECT_EQ(membership.index, raft::Index(3));
+}
+
+// A plan from the old members with the new index would pass the leader's check, and undo a change.
+TEST_F(MembershipTest, OtherThreadsSeeAChangeWholeOrNotAtAll) {
+  std::atomic<int> reads = 0;
+  int torn = 0;
+  std::jthread reader([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); ++reads) {
+      const Membership seen = driver_->membership();
+      std::vector<NodeId> voters, learners;
+      for (const Member& member : seen.members)
+        (member.is_learner() ? learners : voters).emplace_back(member.id());
+      torn += Voters(voters, learners) != seen.configuration;
+    }
+  });
+  const auto apply = [&](const MembershipChange& change, const Configuration& next) {
+    EXPECT_TRUE(driver_.Change(change, next).status.ok());
+  };
+  while (reads == 0) std::this_thread::yield();
+  for (uint64_t id = 4; id < 2000; id += 2) {
+    MembershipChange change = AddOf(id, "http://peer4", true);
+    apply(change, Voters(Three().voters(), {NodeId(id)}));
+    change.set_promote(id);
+    apply(change, Voters({NodeId(1), NodeId(2), NodeId(3), NodeId(id)}));
+    change.mutable_replace()->set_id(id);
+    *change.mutable_replace()->mutable_by() = AddOf(id + 1, "http://peer4", true).add();
+    apply(change, Voters(Three().voters(), {NodeId(id + 1)}));
+    change.set_remove(id + 1);
+    apply(change, Three());
+  }
+  reader.request_stop();
+  reader.join();
+  EXPECT_EQ(torn, 0);
 }
 
 TEST_F(MembershipTest, InvalidConfigurationsAreRefused) {
