@@ -106,13 +106,17 @@ std::map<uint64_t, MemberKeeper::Wanted> MemberKeeper::WantedChanges(
     const Membership& membership) const {
   std::map<uint64_t, Wanted> wanted;
   for (const auto& [id, member] : membership.members) {
-    if (member.data_dir_uuid.empty()) {
+    // Each change gives Raft the listed members. Binding the leader again has no other effect.
+    if (member.data_dir_uuid.empty() ||
+        (membership.differs_from_raft && id == parts_.identity.self)) {
       const std::string uuid = id == parts_.identity.self ? parts_.identity.data_dir_uuid
                                                           : parts_.connected_uuid(id).value_or("");
       if (uuid.empty()) continue;
       wanted[id] = {
           [id = id, uuid](const Membership& latest) { return PlanBind(latest, id, uuid); },
-          absl::StrCat("data directory bound member=", base::Quoted(Who(member)))};
+          absl::StrCat(
+              member.data_dir_uuid.empty() ? "data directory bound" : "configuration repaired",
+              " member=", base::Quoted(Who(member)))};
     } else if (WaitsToVote(member, parts_.identity.cluster_id) && WhatLacks(member).empty()) {
       wanted[id] = {[id = id](const Membership& latest) { return PlanPromote(latest, id); },
                     absl::StrCat("learner promoted member=", base::Quoted(Who(member)))};

@@ -46,6 +46,8 @@ struct Membership {
   std::set<uint64_t> removed;
   // The index of the entry that made this membership. 0: the cluster has not started.
   raft::Index index;
+  // That entry has given Raft other members. Up to release 0.3, simultaneous changes could do so.
+  bool differs_from_raft = false;
 
   const Member* Find(uint64_t id) const;
   // The member with one of these URLs, if any.

@@ -52,6 +52,7 @@ Membership MachineState::membership() const {
     member.votes_when_ready = each.votes_when_ready();
     member.data_dir_uuid = each.data_dir_uuid();
   }
+  membership.differs_from_raft = membership.configuration() != known.configuration;
   return membership;
 }
 

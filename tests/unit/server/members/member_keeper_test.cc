@@ -115,6 +115,14 @@ TEST_F(MemberKeeperTest, HealthyMembersAreNotChanged) {
   EXPECT_TRUE(Tried(3).empty());
 }
 
+TEST_F(MemberKeeperTest, RaftGetsAListedMemberThatItLacks) {
+  Add(4).is_learner = true;
+  state_.known.differs_from_raft = true;
+  ASSERT_EQ(Tried(1).size(), 1u);
+  const auto& [command, based_on] = replica_.changes.front();
+  EXPECT_EQ(raft::DecodeConfigurationCommand(command)->configuration, state_.known.configuration());
+}
+
 TEST_F(MemberKeeperTest, OnlyTheLeaderPromotes) {
   AddThatWaits(4);
   replica_.node.leader = raft::NodeId(2);
