@@ -48,10 +48,15 @@ void HideInVerdict(const store::Access& access, datum::policy::Verdict* verdict)
 
 absl::Status ReadOutcome(const Gate* gate, const store::View& view, const store::Caller& caller,
                          const OutcomeRequest& request, OutcomeResponse* response) {
-  const store::WaitRecord* const record = view.policy->FindWait(request.revision());
+  const store::WaitRecord* record = view.policy->FindWait(request.revision());
+  for (const auto& [revision, wait] : view.policy->waits) {
+    if (request.revision() > 0 && wait->outcome().undone_as() == request.revision())
+      record = wait.get();
+  }
   if (record == nullptr) return store::ErrorStatus(store::Error::kWaitNotFound);
-  ASSIGN_OR_RETURN(const auto plan,
-                   store::ReadOutline(*view.reader, store::PlanOfWait(request.revision())));
+  ASSIGN_OR_RETURN(
+      const auto plan,
+      store::ReadOutline(*view.reader, store::PlanOfWait(record->outcome().revision())));
   const store::Access access(*view.auth, caller);
   if (!store::CheckMayRead(plan, access).ok())
     return store::ErrorStatus(store::Error::kWaitNotFound);

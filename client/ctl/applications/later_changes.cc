@@ -11,10 +11,15 @@
 #include "base/status.h"
 #include "client/ctl/applications/applications.h"
 #include "client/ctl/text.h"
+#include "client/request.h"
 #include "store/policy/refusal.h"
 
 namespace client {
 namespace {
+
+using datum::applications::Application;
+using datum::applications::ListResponse;
+using datum::applications::MemberApplications;
 
 // Both are 0 if the key does not exist.
 struct KeyRevisions {
@@ -59,40 +64,34 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
   }
 }
 
-// True if a follower of the key may not have had the key as the plan has found it.
-absl::StatusOr<bool> WasAwaited(const Client& client, const Plan& plan, const std::string& key,
-                                int64_t created_at, const std::vector<Follower>& followers) {
-  const int64_t planned_at = plan.present().revision;
-  const datum::config::Change* const datum = plan.present().Find(key);
-  int64_t accepted = planned_at;
-  bool may_lack_delete = false;
-  for (const Follower& one : followers) {
-    if (!key.starts_with(one.prefix)) continue;
-    accepted = std::min(accepted, one.accepted > planned_at ? 0 : one.accepted);
-    may_lack_delete |= one.may_lack_delete || accepted == 0;
+std::set<uint64_t> IdsIn(const ListResponse& listing) {
+  std::set<uint64_t> ids;
+  for (const MemberApplications& member : listing.members()) {
+    ids.insert(member.accepted_ids().begin(), member.accepted_ids().end());
+    for (const Application& application : member.applications())
+      ids.insert(application.report().id());
   }
-  if (datum != nullptr) return accepted < datum->mod_revision();
-  if (accepted == planned_at) return false;
-  ASSIGN_OR_RETURN(const auto last, LastChangeOf(client, key, "", planned_at));
-  if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
-  if (accepted >= last.compact_revision()) return false;
-  // A compaction may hide the delete. Only the message then tells an undo from a new key.
-  ASSIGN_OR_RETURN(const auto later, LastChangeOf(client, key, "", created_at));
-  if (later.changes().empty() || later.compact_revision() >= created_at) return may_lack_delete;
-  return later.changes(0).message().starts_with(store::kUndoMessageStart);
+  return ids;
+}
+
+bool IsUndoOfCluster(const Client& client, int64_t revision) {
+  datum::policy::OutcomeRequest request;
+  request.set_revision(revision);
+  const auto answer = WhileBusy(absl::Seconds(1), [&] { return client.RolloutOutcome(request); });
+  return answer.ok() && answer->outcome().undone_as() == revision;
 }
 
 }  // namespace
 
-absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
-                                                            const std::string& key,
-                                                            const std::string& range_end,
-                                                            int64_t at) {
+absl::StatusOr<datum::config::HistoryResponse> LastChangesOf(const Client& client,
+                                                             const std::string& key,
+                                                             const std::string& range_end,
+                                                             int64_t at, int limit) {
   datum::config::HistoryRequest request;
   request.set_key(key);
   request.set_range_end(range_end);
   request.mutable_at()->set_revision(at);
-  request.set_limit(1);
+  request.set_limit(limit);
   while (true) {
     auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
     // A compaction has passed `at`.
@@ -110,12 +109,82 @@ absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t wr
   return ReadPatiently(client, plan, written).status();
 }
 
-absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
-                              const std::vector<Follower>& followers) {
-  ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client, plan, written));
+void LaterChanges::Begin(const ListResponse& listing) {
+  met_ = IdsIn(listing);
+  bool is_one_starting = false;
+  for (const MemberApplications& member : listing.members()) {
+    for (const Application& one : member.applications()) {
+      int64_t accepted = one.report().accepted_revision();
+      if (accepted > plan_.present().revision) accepted = 0;
+      is_one_starting |= accepted == 0;
+      for (const std::string& prefix : one.report().prefixes()) {
+        Followers& followers = followers_[prefix];
+        followers.least_accepted = std::min(followers.least_accepted, accepted);
+        followers.may_lack_delete |= one.may_lack_delete();
+      }
+    }
+  }
+  if (is_one_starting || plan_.Keys(Plan::kChanged).empty()) ReadDeletes();
+}
+
+// Members give no hint for a new application, and a compaction may drop the deletes during the
+// wait.
+void LaterChanges::ReadDeletes() {
+  if (!plan_.owns_prefix()) return;
+  const auto keys = PrefixOf(plan_.prefix());
+  const auto newest =
+      LastChangesOf(client_, keys.key(), keys.range_end(), plan_.present().revision, 1000);
+  if (!newest.ok()) return;
+  for (const datum::config::Change& change : newest->changes()) {
+    if (change.deleted()) deleted_at_.emplace(change.key(), change.mod_revision());
+  }
+}
+
+void LaterChanges::MeetNewcomers(const ListResponse& polled) {
+  std::set<uint64_t> ids = IdsIn(polled);
+  std::erase_if(ids, [&](uint64_t id) { return !met_.insert(id).second; });
+  const auto take = [&](const ListResponse& listing) {
+    for (const MemberApplications& member : listing.members()) {
+      for (const Application& one : member.applications()) {
+        if (ids.erase(one.report().id()) == 0) continue;
+        for (const std::string& prefix : one.report().prefixes())
+          followers_[prefix].least_accepted = 0;
+      }
+    }
+  };
+  take(polled);
+  // A poll has only the ids of those who have accepted.
+  if (!ids.empty()) take(ListApplications(client_, plan_.prefix(), 0, 0).value_or(ListResponse()));
+  if (!ids.empty()) followers_[""].least_accepted = 0;
+}
+
+absl::StatusOr<bool> LaterChanges::WasAwaited(const std::string& key, int64_t created_at) const {
+  const int64_t planned_at = plan_.present().revision;
+  int64_t accepted = planned_at;
+  bool may_lack_delete = false;
+  for (const auto& [prefix, followers] : followers_) {
+    if (!key.starts_with(prefix)) continue;
+    accepted = std::min(accepted, followers.least_accepted);
+    may_lack_delete |= followers.may_lack_delete;
+  }
+  if (const auto* const datum = plan_.present().Find(key)) return accepted < datum->mod_revision();
+  if (accepted == planned_at) return false;
+  if (deleted_at_.contains(key)) return accepted < deleted_at_.at(key);
+  ASSIGN_OR_RETURN(const auto last, LastChangesOf(client_, key, "", planned_at, 1));
+  if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
+  if (accepted >= last.compact_revision()) return false;
+  // A compaction may hide the delete. Then only an undo differs from a new key.
+  ASSIGN_OR_RETURN(const auto later, LastChangesOf(client_, key, "", created_at, 1));
+  if (later.changes().empty() || later.compact_revision() >= created_at)
+    return may_lack_delete || IsUndoOfCluster(client_, created_at);
+  return later.changes(0).message().starts_with(store::kUndoMessageStart);
+}
+
+absl::Status LaterChanges::CheckNotReplaced(int64_t written) const {
+  ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client_, plan_, written));
   std::map<std::string, int64_t> own;
-  for (const std::string& key : plan.Keys(Plan::kChanged)) own[key] = written;
-  for (const std::string& key : plan.Keys(Plan::kDeleted)) own[key] = 0;
+  for (const std::string& key : plan_.Keys(Plan::kChanged)) own[key] = written;
+  for (const std::string& key : plan_.Keys(Plan::kDeleted)) own[key] = 0;
   std::vector<std::string> replaced;
   for (const auto& [key, revisions] : now) {
     const int64_t revision = revisions.changed;
@@ -124,10 +193,9 @@ absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t wr
       continue;
     }
     // An earlier run may have written the key, and the cluster may have undone that run.
-    const datum::config::Change* const datum = plan.present().Find(key);
+    const datum::config::Change* const datum = plan_.present().Find(key);
     if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
-    ASSIGN_OR_RETURN(const bool was_awaited,
-                     WasAwaited(client, plan, key, revisions.created, followers));
+    ASSIGN_OR_RETURN(const bool was_awaited, WasAwaited(key, revisions.created));
     if (was_awaited) replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();

@@ -8,8 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "client/ctl/configuration/plan.h"
 
@@ -21,23 +22,46 @@ absl::Status Restored();
 // Errors: Restored() if a key shows that another write has got the number `written`.
 absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t written);
 
-// The last change of these keys up to `at`. If the history has none, `changes` is empty.
-absl::StatusOr<datum::config::HistoryResponse> LastChangeOf(const Client& client,
-                                                            const std::string& key,
-                                                            const std::string& range_end,
-                                                            int64_t at);
+// One page of the last changes of these keys up to `at`. If the history has none, `changes` is
+// empty.
+absl::StatusOr<datum::config::HistoryResponse> LastChangesOf(const Client& client,
+                                                             const std::string& key,
+                                                             const std::string& range_end,
+                                                             int64_t at, int limit);
 
-// What an application had of a prefix before the wait.
-struct Follower {
-  std::string prefix;
-  int64_t accepted = 0;
-  // The hint of its member, which names no key.
-  bool may_lack_delete = false;
+class LaterChanges {
+ public:
+  // Both must outlive this.
+  LaterChanges(const Client* client, const Plan* plan) : client_(*client), plan_(*plan) {}
+
+  // Call it before the wait, with the applications from before the write.
+  void Begin(const datum::applications::ListResponse& listing);
+  // For each poll of a run without a write. Nobody knows what a newcomer had before it was listed.
+  void MeetNewcomers(const datum::applications::ListResponse& polled);
+
+  // `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan
+  // has written, or whose state an application had not accepted yet. Also those of
+  // CheckNotRestored.
+  absl::Status CheckNotReplaced(int64_t written) const;
+
+ private:
+  // What the applications of a prefix had before the wait.
+  struct Followers {
+    int64_t least_accepted = INT64_MAX;
+    // The hint of their members, which names no key.
+    bool may_lack_delete = false;
+  };
+
+  void ReadDeletes();
+  // True if an application may not have had the key as the plan has found it.
+  absl::StatusOr<bool> WasAwaited(const std::string& key, int64_t created_at) const;
+
+  const Client& client_;
+  const Plan& plan_;
+  std::set<uint64_t> met_;
+  std::map<std::string, Followers> followers_;
+  // The last delete of a key before the plan, if ReadDeletes has found it.
+  std::map<std::string, int64_t> deleted_at_;
 };
-
-// `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan has
-// written, or whose state a follower had not accepted yet. Also those of CheckNotRestored.
-absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
-                              const std::vector<Follower>& followers);
 
 }  // namespace client

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iostream>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -144,22 +143,15 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-std::set<uint64_t> IdsIn(const ListResponse& listing) {
-  std::set<uint64_t> ids;
-  for (const MemberApplications& member : listing.members()) {
-    ids.insert(member.accepted_ids().begin(), member.accepted_ids().end());
-    for (const Application& application : member.applications())
-      ids.insert(application.report().id());
-  }
-  return ids;
-}
-
 // The cluster judges and undoes a change. This class does so where the cluster cannot: before
 // format 7, beyond its bounds, and if there is nothing to write.
 class Waiter {
  public:
   Waiter(const Command& command, Plan* plan)
-      : command_(command), wanted_(command.arguments.keys), plan_(*plan) {}
+      : command_(command),
+        wanted_(command.arguments.keys),
+        plan_(*plan),
+        later_(command.client.get(), plan) {}
 
   absl::Status Run(const std::string& message, Asks asks) {
     if (wanted_.waits() && plan_.Keys(Plan::kChanged).empty()) FindEarlierChanges();
@@ -169,16 +161,16 @@ class Waiter {
     ASSIGN_OR_RETURN(const int64_t written, plan_.Run(command_, message, asks));
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
+    later_.Begin(listing_);
     if (plan_.proposal().id() != 0) {
       RETURN_IF_ERROR(AwaitProposal(command_, plan_.proposal()));
-      return written == 0 ? absl::OkStatus()
-                          : CheckNotReplaced(*command_.client, plan_, written, Followers());
+      return written == 0 ? absl::OkStatus() : later_.CheckNotReplaced(written);
     }
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
-    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, Followers());
+    if (judged.ok()) return later_.CheckNotReplaced(written);
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
                                              ". An earlier run has written these keys. "
@@ -201,7 +193,6 @@ class Waiter {
   absl::Status MeetApplications() {
     ASSIGN_OR_RETURN(
         listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
-    met_ = IdsIn(listing_);
     bool is_followed = !listing_.removed_ids().empty();
     for (const MemberApplications& member : listing_.members()) {
       is_followed = is_followed || !member.applications().empty() ||
@@ -232,8 +223,8 @@ class Waiter {
       if (plan_.Excludes(prefix.substr(0, prefix.rfind('/') + 1))) continue;
       if (!last_changes_.contains(prefix)) {
         const auto keys = PrefixOf(prefix);
-        ASSIGN_OR_RETURN(const auto last, LastChangeOf(*command_.client, keys.key(),
-                                                       keys.range_end(), deletes_until_));
+        ASSIGN_OR_RETURN(const auto last, LastChangesOf(*command_.client, keys.key(),
+                                                        keys.range_end(), deletes_until_, 1));
         last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
       }
       // With 1, a refusal and `may_lack_delete` count.
@@ -247,41 +238,9 @@ class Waiter {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    if (revision == plan_.present().revision) MeetNewcomers(listing);
+    if (revision == plan_.present().revision) later_.MeetNewcomers(listing);
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
-  }
-
-  // For a run without a write. Nobody knows what a newcomer had before it was listed.
-  void MeetNewcomers(const ListResponse& polled) {
-    std::set<uint64_t> ids = IdsIn(polled);
-    std::erase_if(ids, [&](uint64_t id) { return !met_.insert(id).second; });
-    const auto take = [&](const ListResponse& listing) {
-      for (const MemberApplications& member : listing.members()) {
-        for (const Application& one : member.applications()) {
-          const auto& prefixes = one.report().prefixes();
-          if (ids.erase(one.report().id()) > 0)
-            new_prefixes_.insert(prefixes.begin(), prefixes.end());
-        }
-      }
-    };
-    take(polled);
-    // A poll has only the ids of those who have accepted.
-    if (!ids.empty())
-      take(ListApplications(*command_.client, plan_.prefix(), 0, 0).value_or(ListResponse()));
-    if (!ids.empty()) new_prefixes_.insert("");
-  }
-
-  std::vector<Follower> Followers() const {
-    std::vector<Follower> all;
-    for (const MemberApplications& member : listing_.members()) {
-      for (const Application& one : member.applications()) {
-        for (const std::string& prefix : one.report().prefixes())
-          all.push_back({prefix, one.report().accepted_revision(), one.may_lack_delete()});
-      }
-    }
-    for (const std::string& prefix : new_prefixes_) all.push_back({prefix});
-    return all;
   }
 
   Verdicts VerdictsOn(int64_t written) const {
@@ -353,12 +312,11 @@ class Waiter {
   const base::SystemClock clock_;
   // From before the change.
   ListResponse listing_;
-  std::set<uint64_t> met_;
+  LaterChanges later_;
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.
   Verdicts::Keys earlier_;
-  std::set<std::string> new_prefixes_;
   int64_t deletes_until_ = 0;
   std::map<std::string, int64_t> last_changes_;
 };

@@ -15,6 +15,7 @@
 #include "client/ctl/text.h"
 #include "client/request.h"
 #include "server/rollback/planner.h"
+#include "store/policy/refusal.h"
 
 namespace client {
 namespace {
@@ -143,7 +144,7 @@ Exit RunRollback(Command* command) {
     plan.WarnOfDeletions();
     WarnOfScope(&plan);
   }
-  const std::string title = undoes ? absl::StrCat("Undo revision ", wanted.undo)
+  const std::string title = undoes ? absl::StrCat(store::kUndoMessageStart, wanted.undo)
                                    : absl::StrCat("Rollback to revision ", planned.revision());
   if (command->arguments.format != OutputFormat::kJson) std::cout << title << "\n";
   return WriteAndWait(*command, &plan, wanted.message.empty() ? title : wanted.message,

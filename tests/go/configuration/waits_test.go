@@ -173,7 +173,7 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put", "writes", "writes compacted",
-		"compacted rewritten", "writes erased", "late put leaves"} {
+		"compacted rewritten", "writes erased", "late erased", "late put leaves"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, 1)
@@ -206,11 +206,10 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 			if strings.Contains(kind, "rewritten") {
 				r.write("/p/x/a", "again")
 			}
+			r.write("/p/x/new", "")
 			if strings.Contains(kind, "erased") {
-				r.write("/other", "")
 				r.compact()
 			}
-			r.write("/p/x/new", "")
 			if isLate {
 				late := start(t, r.command("sync", t.TempDir(), prefixes[1]))
 				r.awaitApplications("/p/", 2)
@@ -227,6 +226,33 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 			second.await(`somebody has changed 1 key ("/p/x/a") again`)
 		})
 	}
+}
+
+func TestASecondRunFindsTheUndoOfTheClusterBetweenTwoCompactions(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/x/a", "good", "/p/x/b", "1", "/p/y/a", "1")
+	refusal, slow := t.TempDir()+"/open", t.TempDir()
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/y", "--exec-timeout=5m", "--check=while [ -e "+slow+" ]; do sleep .1; done"))
+	r.awaitApplications("/p/", 1)
+	apply := []string{"apply", folder(t, files{"x/b": "1", "y/a": "2"}), "--prefix=/p", "--prune", "--rollback-on-refusal", "--wait-timeout=5m"}
+	first := start(t, r.command(apply...))
+	first.await("Written")
+	r.write("/other", "")
+	r.compact()
+	start(t, r.command("sync", t.TempDir(), "--prefix=/p/x", "--exec-timeout=5m", refusesWhenOpen(refusal)))
+	r.awaitApplications("/p/", 2)
+	second := start(t, r.command(apply...))
+	second.await("Nothing was written")
+	signalAll([]*program{second}, syscall.SIGSTOP)
+	must.Succeed(t, os.WriteFile(refusal, nil, 0o600))
+	first.await("Rolled back as")
+	must.Succeed(t, os.Remove(slow))
+	first.await("It was rolled back")
+	r.write("/p/x/new", "")
+	r.compact()
+	signalAll([]*program{second}, syscall.SIGCONT)
+	second.await(`somebody has changed 2 keys ("/p/x/a", "/p/y/a") again`)
 }
 
 func TestANewKeyIsNoUndoneDelete(t *testing.T) {

@@ -67,8 +67,8 @@ export interface WaitOutcome {
 /** Null if the cluster has no wait for this revision. */
 export async function readOutcome(revision: string): Promise<WaitOutcome | null> {
   try {
-    return (await call<{ outcome: WaitOutcome }>("/datum/v1/rollout/outcome", { revision }))
-      .outcome;
+    const answer = await call<{ outcome: WaitOutcome }>("/datum/v1/rollout/outcome", { revision });
+    return answer.outcome.undone_as === revision ? null : answer.outcome;
   } catch (error) {
     if (hasCode(error, Code.notFound)) return null;
     throw error;
