@@ -32,17 +32,6 @@ constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
 // An application leaves a silent member after 5 s.
 constexpr base::Duration kRemovedTime = std::chrono::seconds(7) + kCountPause;
 
-// Empty if the state is lost.
-std::shared_ptr<const store::PolicyState> PolicyOf(const State& state) {
-  auto policy = std::make_shared<const store::PolicyState>();
-  const auto take = [&](const std::shared_ptr<const store::View>& view) {
-    policy = view->policy;
-    return absl::OkStatus();
-  };
-  state.WithView(take).IgnoreError();
-  return policy;
-}
-
 // The reports of one application.
 class ReportCall final : public rpc::StreamHandler {
  public:
@@ -206,7 +195,8 @@ base::Duration ApplicationsReport::Recount() {
     };
     return !is_late() && state_->WithView(read).ok();
   };
-  ApplicationTable::Counts counts = table_->Count(look_up, *PolicyOf(*state_), began);
+  ApplicationTable::Counts counts =
+      table_->Count(look_up, *state_->PartOfView(&store::View::policy), began);
   const auto members = state_->membership().members;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, member] : members) members_seen_at_[id] = began;
@@ -258,7 +248,8 @@ void ApplicationsReport::ListOwn(const std::string& question, const rpc::UnaryDo
   const absl::StatusOr<ListRequest> request = rpc::Decode<ListRequest>(question);
   if (!request.ok()) return done(request.status(), "");
   rpc::Reply(done, absl::OkStatus(),
-             table_->List(*request, *state_->auth(), *PolicyOf(*state_), gate_->Now()));
+             table_->List(*request, *state_->auth(), *state_->PartOfView(&store::View::policy),
+                          gate_->Now()));
 }
 
 }  // namespace server

@@ -38,17 +38,6 @@ absl::Status Check(const Command& command) {
   return absl::OkStatus();
 }
 
-// Empty if the state is lost.
-std::shared_ptr<const store::RetentionState> RetentionOf(const State& state) {
-  auto retention = std::make_shared<const store::RetentionState>();
-  const auto read = [&](const std::shared_ptr<const store::View>& view) {
-    retention = view->retention;
-    return absl::OkStatus();
-  };
-  state.WithView(read).IgnoreError();
-  return retention;
-}
-
 void KeysOfRetentionSet(const config::RetentionSetRequest& request, RequestKeys* keys) {
   keys->AddPrefix(request.rule().prefix());
 }
@@ -155,7 +144,7 @@ void RetentionService::Publish(const rpc::Call& call, Command command, rpc::Unar
                  [this, until, only_drops, done = std::move(done)](const absl::Status& status,
                                                                    const rpc::Answer&) {
                    if (!status.ok()) return done(status, "");
-                   const int64_t edition = RetentionOf(*state_)->edition();
+                   const int64_t edition = state_->PartOfView(&store::View::retention)->edition();
                    {
                      const std::lock_guard lock(mutex_);
                      waiting_.push_back({{edition, only_drops}, until, done});
@@ -169,7 +158,7 @@ void RetentionService::EndWaits() {
   {
     const std::lock_guard lock(mutex_);
     if (waiting_.empty()) return;
-    const auto state = RetentionOf(*state_);
+    const auto state = state_->PartOfView(&store::View::retention);
     for (Waiting& call : std::exchange(waiting_, {})) {
       const bool ends =
           call.change.IsFinished(*state) || call.until <= gate_->Now() || gate_->stopping();

@@ -81,6 +81,17 @@ class State {
   // Calls `read` with the newest view, for the functions of store/history.
   using ReadView = absl::FunctionRef<absl::Status(const std::shared_ptr<const store::View>& view)>;
   virtual absl::Status WithView(ReadView read) const = 0;
+  // One part of that view. It is empty while the state is lost.
+  template <typename Part>
+  std::shared_ptr<const Part> PartOfView(std::shared_ptr<const Part> store::View::* field) const {
+    auto part = std::make_shared<const Part>();
+    const auto take = [&](const auto& view) {
+      part = (*view).*field;
+      return absl::OkStatus();
+    };
+    WithView(take).IgnoreError();
+    return part;
+  }
   // The whole state as an etcd snapshot file (store/backup/etcd_snapshot.h).
   virtual absl::StatusOr<std::unique_ptr<store::EtcdSnapshot>> PlanBackup(
       const std::string& version, const base::OnProgress& on_progress) const = 0;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -46,31 +45,38 @@ struct Merge {
   std::string conflict;
 };
 
+struct NextStage {
+  Stage::Kind kind;
+  int number;
+  std::string text;
+  const Policy* policy;
+  int place;
+  auto operator<=>(const NextStage&) const = default;
+};
+
 // Each step takes the smallest of the policies' next stages, so no policy skips those of another.
 Merge MergedStages(const std::set<const Policy*>& policies) {
-  std::set<std::tuple<Stage::Kind, int, std::string, const Policy*, int>> next;
+  std::set<NextStage> next;
   const auto advance = [&](const Policy* policy, int place) {
     if (place == policy->rollout().stages_size()) return;
     const std::string& text = policy->rollout().stages(place);
-    next.emplace(Stage::Of(text).kind, Stage::Of(text).number, text, policy, place);
+    next.insert({Stage::Of(text).kind, Stage::Of(text).number, text, policy, place});
   };
   for (const Policy* policy : policies) advance(policy, 0);
   std::string conflict;
   Strategy merged;
   // Nobody knows whether a count is below another policy's share.
-  if (!next.empty() && std::get<0>(*next.begin()) == Stage::kCount &&
-      std::get<0>(*next.rbegin()) != Stage::kCount)
+  if (!next.empty() && next.begin()->kind == Stage::kCount && next.rbegin()->kind != Stage::kCount)
     merged.add_stages("1");
   while (!next.empty()) {
     const auto [kind, number, text, policy, place] = *next.begin();
-    for (const auto& each : std::exchange(next, {})) {
-      const auto& [other_kind, other_number, other_text, other, other_place] = each;
-      advance(other, other_place + (other_text == text ? 1 : 0));
+    for (const NextStage& other : std::exchange(next, {})) {
+      advance(other.policy, other.place + (other.text == text ? 1 : 0));
       // A count or a share may choose applications without the label.
-      if (conflict.empty() && other_text != text && other_text != "100%" &&
-          (kind == Stage::kLabel || other_kind == Stage::kLabel))
+      if (conflict.empty() && other.text != text && other.text != "100%" &&
+          (kind == Stage::kLabel || other.kind == Stage::kLabel))
         conflict = absl::StrCat("the policy ", NameOfPolicy(*policy), " asks for the stage ", text,
-                                " where ", NameOfPolicy(*other), " asks for ", other_text);
+                                " where ", NameOfPolicy(*other.policy), " asks for ", other.text);
     }
     if (std::count(merged.stages().begin(), merged.stages().end(), text) > 0) continue;
     merged.add_stages(text);
