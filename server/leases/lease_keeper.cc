@@ -52,16 +52,16 @@ LeaseKeeper::LeaseKeeper(const Parts& parts)
       leader_(LeaderOptions(parts), &book_),
       clients_(parts.dialer) {}
 
-void LeaseKeeper::Load(const store::LeaseTtls& leases, raft::Index applied) {
+void LeaseKeeper::Load(const store::LeaseTtls& leases, raft::LogPosition applied) {
   std::lock_guard lock(mutex_);
   remembered_to_ = raft::Index{};
   // The file describes this member's own state, not one that it installs later.
   LeaseBook::Ages remembered;
-  if (!loaded_) remembered = Recall(applied);
+  if (!loaded_) remembered = Recall(applied.index);
   loaded_ = true;
   book_.Load(leases, parts_.clock->Now(), std::move(remembered));
   if (parts_.file != nullptr) book_.AwaitFile();
-  applied_ = {raft::Term{}, applied};
+  applied_ = applied;
   WakeLocked();
 }
 
@@ -155,7 +155,7 @@ LeaseKeeper::Work LeaseKeeper::Plan(base::TimePoint now) {
   // Nobody can renew behind a fence. Without rounds, that time counts as an outage.
   const bool leads = status.leader == status.self && status.role == raft::Role::kLeader &&
                      parts_.replica->mode() == ReplicaMode::kInCharge;
-  if (leads && parts_.state->applied_term() == status.term) {
+  if (leads && applied_.term == status.term) {
     if (leader_.term() != status.term) {
       LOG(INFO) << "lease clock started term=" << status.term << " leases=" << book_.size()
                 << " renewals_known="
@@ -205,7 +205,7 @@ void LeaseKeeper::PlanForwarding(const raft::NodeStatus& status, base::TimePoint
   work->forward_to = status.leader;
   work->book_id = book_.id();
   const auto note = [&](const Renewal& renewal) { return book_.NoteAhead(renewal.lease, now); };
-  if (parts_.state->applied_term() == status.term && std::ranges::all_of(work->forward, note))
+  if (applied_.term == status.term && std::ranges::all_of(work->forward, note))
     work->noted_in = status.term;
   if (!work->forward.empty()) ++forwards_;
 }

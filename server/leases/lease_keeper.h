@@ -65,7 +65,7 @@ class LeaseKeeper final : public LeaseClock {
 
   // Loads the leases of a state, which contains all entries up to `applied`. Must be called before
   // the node starts, and later on the apply thread.
-  void Load(const store::LeaseTtls& leases, raft::Index applied);
+  void Load(const store::LeaseTtls& leases, raft::LogPosition applied);
   // Threads: the apply thread.
   void OnCommit(std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers);
   // Must be called when role, term or leader has changed.
@@ -187,6 +187,7 @@ class LeaseKeeper final : public LeaseClock {
   bool stopping_ = false;
   LeaseBook book_;
   LeaseLeader leader_;
+  // The book has the leases of all entries up to here. The state can be one batch ahead.
   raft::LogPosition applied_;
   bool loaded_ = false;
   // The applied index in the lease file that was loaded. 0 if none was.

@@ -83,7 +83,7 @@ LeaseRoundResponse LeaseKeeper::OnRound(const LeaseRoundRequest& request) {
   if (status.term > term) return response;
   // Once this member has applied an entry of this term, it notes no more renewals for leaders of
   // earlier terms, even after a restart. Only then may the leader rely on its answer.
-  if (status.term < term || parts_.state->applied_term() != term) {
+  if (status.term < term || applied_.term != term) {
     response.set_outcome(LeaseRoundResponse::NOT_YET);
     return response;
   }

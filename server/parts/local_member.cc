@@ -171,7 +171,7 @@ void LocalMember::FollowState() {
 void LocalMember::LoadLeases() {
   const absl::StatusOr<store::LeaseTtls> ttls = storage->machine->Leases();
   // A lost state has no leases. The state that replaces it is loaded when it is installed.
-  leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied().index);
+  leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied());
 }
 
 void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner) {

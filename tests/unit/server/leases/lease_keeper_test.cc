@@ -41,7 +41,7 @@ class LeaseKeeperTest : public testing::Test {
         [this](std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers) {
           keeper_.OnCommit(batch, numbers);
         });
-    keeper_.Load({}, raft::Index{});
+    keeper_.Load({}, {});
     keeper_.Register(&peer_registry_);
     service_.Register(&registry_);
     Found();
@@ -143,6 +143,22 @@ TEST_F(LeaseKeeperTest, AMemberAnswersOnlyInTheTermOfItsLastAppliedEntry) {
   EXPECT_EQ(Round(other).outcome(), LeaseRoundResponse::REFUSED);
 }
 
+TEST_F(LeaseKeeperTest, ANewLeaderAnswersOnlyWhenItsBookHasCaughtUpWithTheState) {
+  replica_.node.term = raft::Term(5);
+  std::optional<int64_t> ttl;
+  replica_.machine()->set_on_commit([&](auto batch, const store::AppliedRecord& numbers) {
+    keeper_.KeepAlive(7, base::kForever, [&](const auto& answer) { ttl = answer.value_or(-1); });
+    Pass(seconds(1), &keeper_);
+    EXPECT_EQ(Round(InTerm(5)).outcome(), LeaseRoundResponse::NOT_YET);
+    keeper_.OnCommit(batch, numbers);
+  });
+  etcdserverpb::InternalRaftRequest revoke;
+  revoke.mutable_lease_revoke()->set_id(7);
+  ASSERT_TRUE(replica_.ApplyNow(revoke.SerializeAsString()).status.ok());
+  Pass(seconds(1), &keeper_);
+  EXPECT_EQ(ttl, 0);
+}
+
 TEST_F(LeaseKeeperTest, OnlyMembersGetAnswersOnThePeerPort) {
   for (const char* method : {kLeaseRoundMethod, kLeaseKeepAliveMethod, kLeaseTimeToLiveMethod}) {
     using Nothing = datum::peer::LeaseKeepAliveAnswers;
@@ -219,7 +235,7 @@ class LeaseRestartTest : public LeaseKeeperTest {
     const raft::LogPosition applied = replica_.machine()->applied();
     const store::LeaseTtls leases = replica_.machine()->Leases().value();
     const bool all = flushed >= applied.index.value();
-    next_->Load(all ? leases : store::LeaseTtls(), raft::Index(flushed));
+    next_->Load(all ? leases : store::LeaseTtls(), {applied.term, raft::Index(flushed)});
     next_->FileOnce();
     for (const auto& [id, ttl_seconds] : leases) {
       if (all) break;
