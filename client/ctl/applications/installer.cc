@@ -67,6 +67,7 @@ bool Installer::AwaitKilledRun(const Question& gives_up) const {
 }
 
 void Installer::Take(KeysAtMoment keys, const Question& may_have_ended) {
+  is_trial_written_ = false;
   if (trial_.has_value() && Try(keys, may_have_ended)) {
     stored_ = std::move(keys);
     return;
@@ -108,6 +109,7 @@ void Installer::ForgetRevisions() {
 
 void Installer::SetTrial(datum::applications::Trial trial) {
   if (trial.rollout() != report_.rollout()) {
+    is_trial_written_ |= trial.written_as() > 0 && report_.tried_ms() > 0;
     ForgetTrial();
     report_.set_rollout(trial.rollout());
     report_.clear_trial_failure();
@@ -173,6 +175,10 @@ void Installer::LeaveTrial() {
   ReturnToGood();
   RepeatReload();
   PlanReload();
+}
+
+void Installer::LeaveFailedTrial() const {
+  if (report_.tried_ms() == 0 && !is_trial_written_) ReturnToGood();
 }
 
 void Installer::PlanReload() {

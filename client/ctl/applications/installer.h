@@ -55,6 +55,10 @@ class Installer {
   bool CheckHealth();
   // Returns to the good files, also from the trial of an earlier run.
   void LeaveTrial();
+  // The same without the keys, and only if the trial has ended without its write.
+  void LeaveFailedTrial() const;
+  // From the news of that write until the next Take.
+  bool is_trial_written() const { return is_trial_written_; }
 
  private:
   // Returns false if the stored keys count.
@@ -86,6 +90,7 @@ class Installer {
   base::Duration retry_pause_;
   base::TimePoint retry_at_ = base::kForever;
   std::optional<datum::applications::Trial> trial_;
+  bool is_trial_written_ = false;
   // The keys under the trial. They may be newer than the good files.
   std::optional<KeysAtMoment> stored_;
   base::TimePoint tried_from_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/random.h"
@@ -36,6 +37,10 @@ absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string
   return ReadPrefix(client, prefix, std::nullopt);
 }
 
+bool IsOverRequestLimit(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && absl::EndsWith(status.message(), " a second");
+}
+
 // Passes each revision to the installer. It uses one member at a time, and takes them in turn.
 class SyncLoop {
  public:
@@ -44,9 +49,8 @@ class SyncLoop {
 
   int Run() {
     const EndSignals signals([this] { stops_ = true; });
-    base::Random random(base::EntropySeed());
     const size_t members = options_.endpoints.size();
-    for (size_t turn = random.Below(members); !stops_; ++turn) {
+    for (size_t turn = random_.Below(members); !stops_; ++turn) {
       const std::string& endpoint = options_.endpoints[turn % members];
       const absl::Status ended = Follow(endpoint);
       if (ended.ok()) break;
@@ -58,8 +62,8 @@ class SyncLoop {
       // Applications must not all come back at the same moment.
       const size_t rounds = std::min<size_t>(++failures_ / members, 5);
       // Nobody could tell this application of an abort.
-      if (failures_ > members) installer_.LeaveTrial();
-      absl::SleepFor(absl::Milliseconds(random.Below(uint64_t{50} << rounds)));
+      if (failures_ > members && !installer_.is_trial_written()) installer_.LeaveTrial();
+      absl::SleepFor(absl::Milliseconds(random_.Below(uint64_t{50} << rounds)));
     }
     installer_.LeaveTrial();
     return kDone;
@@ -76,7 +80,9 @@ class SyncLoop {
     installer_.ForgetRevisions();
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
-      ASSIGN_OR_RETURN(KeysAtMoment keys, ReadCurrent(*client, prefix_));
+      absl::StatusOr<KeysAtMoment> read = ReadPatiently(*client, subscription.get());
+      if (stops_ && !read.ok()) break;
+      ASSIGN_OR_RETURN(KeysAtMoment keys, std::move(read));
       has_read_ = true;
       const int64_t revision = keys.revision;
       if (installer_.NoteKeys(keys) && subscription != nullptr)
@@ -100,14 +106,35 @@ class SyncLoop {
         installer_.LeaveTrial();
         changed = true;
       }
-      if (auto trial = subscription->TakeTrial()) {
-        installer_.SetTrial(*std::move(trial));
-        // The commands may hang with the values of the trial.
-        subscription->Report(installer_.report());
-      }
+      PassOnTrial(subscription.get());
     }
     if (subscription != nullptr) subscription->SayStop();
     return absl::OkStatus();
+  }
+
+  // A fleet reads at the same moment, and shares its limit of requests. An application that left
+  // its member for that would count as dead.
+  absl::StatusOr<KeysAtMoment> ReadPatiently(const Client& client, Subscription* subscription) {
+    constexpr int kTries = 60;
+    absl::StatusOr<KeysAtMoment> keys = ReadCurrent(client, prefix_);
+    for (int tries = 0; !keys.ok() && subscription != nullptr && !stops_; ++tries) {
+      PassOnTrial(subscription);
+      if (tries == kTries || !IsOverRequestLimit(keys.status())) break;
+      installer_.LeaveFailedTrial();
+      RETURN_IF_ERROR(
+          subscription->AwaitChange(INT64_MAX, absl::Milliseconds(500 + random_.Below(1000)))
+              .status());
+      keys = ReadPrefix(client, prefix_, std::nullopt);
+    }
+    return keys;
+  }
+
+  void PassOnTrial(Subscription* subscription) {
+    if (auto trial = subscription->TakeTrial()) {
+      installer_.SetTrial(*std::move(trial));
+      // The commands may hang with the values of the trial.
+      subscription->Report(installer_.report());
+    }
   }
 
   void WarnOnce(const std::string& endpoint, const absl::Status& ended) {
@@ -123,6 +150,7 @@ class SyncLoop {
   const Options& options_;
   const std::string prefix_;
   Installer& installer_;
+  base::Random random_{base::EntropySeed()};
   std::atomic<bool> stops_ = false;
   bool has_read_ = false;
   // Since the last connection that has worked.

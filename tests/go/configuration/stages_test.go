@@ -526,6 +526,23 @@ func TestARolloutFitsALimitOfRequests(t *testing.T) {
 	author.ends(1, "is aborted by ann")
 }
 
+func TestCanariesOutlastTheirLimitOfRequests(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	f := newSynced(r, 12)
+	author := r.rollOut("new", "100%", "--bake=1h")
+	f.allHave("new")
+	author.kill()
+	r.ctl("limit", "set", "slow", "--prefix=/p/", "--requests=2")
+	r.ctl("rollout", "promote", "1")
+	for i, program := range f.programs {
+		program.await("Switched to revision 3")
+		if loaded := f.loaded(i); !slices.Equal(loaded, []string{"old", "new"}) {
+			t.Errorf("program %d has loaded %v", i, loaded)
+		}
+	}
+}
+
 func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
