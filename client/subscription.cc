@@ -125,7 +125,11 @@ class Subscription::Calls {
       const bool is_open = call->Read(&response);
       const std::lock_guard lock(mutex_);
       is_reporting_ = is_open;
-      if (is_open && response.has_trial()) trial_ = std::move(*response.mutable_trial());
+      if (is_open && response.has_trial()) {
+        if (trial_ && trial_->written_as() > 0)
+          response.mutable_trial()->set_written_as(trial_->written_as());
+        trial_ = std::move(*response.mutable_trial());
+      }
       news_.notify_all();
     }
     writer.join();

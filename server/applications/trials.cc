@@ -93,7 +93,8 @@ absl::StatusOr<bool> Trials::Send() {
     const int64_t last = is_new ? report.rollout() : sent_[call] = before.at(call);
     if (is_canary && (is_new || last != canary->second))
       due[canary->second].emplace_back(call, &report);
-    if (is_canary || last == 0) continue;
+    // Also before the next trial, which does not say whether the last one was written.
+    if (last == 0 || (is_canary && last == canary->second)) continue;
     // The values may have frozen the canary before it could report them.
     if (report.rollout() != last) table_.NoteTrial(call, last);
     call->Write(EndOfTrial(view->policy->FindProposal(last)));

@@ -177,8 +177,11 @@ void Installer::LeaveTrial() {
   PlanReload();
 }
 
-void Installer::LeaveFailedTrial() const {
-  if (report_.tried_ms() == 0 && !is_trial_written_) ReturnToGood();
+void Installer::LeaveEndedTrial() {
+  if (report_.tried_ms() > 0 || is_trial_written_ || !folder_.HasTrial()) return;
+  auto next = std::exchange(trial_, std::nullopt);
+  LeaveTrial();
+  trial_ = std::move(next);
 }
 
 void Installer::PlanReload() {

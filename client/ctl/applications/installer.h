@@ -55,8 +55,8 @@ class Installer {
   bool CheckHealth();
   // Returns to the good files, also from the trial of an earlier run.
   void LeaveTrial();
-  // The same without the keys, and only if the trial has ended without its write.
-  void LeaveFailedTrial() const;
+  // The same, but only if the trial has ended without its write. A next trial stays set.
+  void LeaveEndedTrial();
   // From the news of that write until the next Take.
   bool is_trial_written() const { return is_trial_written_; }
 

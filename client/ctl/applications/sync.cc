@@ -80,7 +80,7 @@ class SyncLoop {
     installer_.ForgetRevisions();
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
-      absl::StatusOr<KeysAtMoment> read = ReadPatiently(*client, subscription.get());
+      absl::StatusOr<KeysAtMoment> read = ReadWithinLimit(*client, subscription.get());
       if (stops_ && !read.ok()) break;
       ASSIGN_OR_RETURN(KeysAtMoment keys, std::move(read));
       has_read_ = true;
@@ -98,13 +98,7 @@ class SyncLoop {
         ASSIGN_OR_RETURN(changed, subscription->AwaitChange(revision, absl::Milliseconds(250)));
         if (std::exchange(failures_, 0) > 0) std::cerr << "Connected to " << endpoint << "\n";
         causes_.clear();
-        if (stops_ || !installer_.CheckHealth()) continue;
-        // The program may be stopping too.
-        if (stops_) break;
-        subscription->Report(installer_.report());
-        if (installer_.report().trial_failure().empty()) continue;
-        installer_.LeaveTrial();
-        changed = true;
+        changed |= FailsHealthCheck(subscription.get());
       }
       PassOnTrial(subscription.get());
     }
@@ -114,19 +108,30 @@ class SyncLoop {
 
   // A fleet reads at the same moment, and shares its limit of requests. An application that left
   // its member for that would count as dead.
-  absl::StatusOr<KeysAtMoment> ReadPatiently(const Client& client, Subscription* subscription) {
+  absl::StatusOr<KeysAtMoment> ReadWithinLimit(const Client& client, Subscription* subscription) {
     constexpr int kTries = 60;
     absl::StatusOr<KeysAtMoment> keys = ReadCurrent(client, prefix_);
     for (int tries = 0; !keys.ok() && subscription != nullptr && !stops_; ++tries) {
       PassOnTrial(subscription);
       if (tries == kTries || !IsOverRequestLimit(keys.status())) break;
-      installer_.LeaveFailedTrial();
+      if (!FailsHealthCheck(subscription)) installer_.LeaveEndedTrial();
       RETURN_IF_ERROR(
           subscription->AwaitChange(INT64_MAX, absl::Milliseconds(500 + random_.Below(1000)))
               .status());
       keys = ReadPrefix(client, prefix_, std::nullopt);
     }
     return keys;
+  }
+
+  // Runs the check if it is due, and leaves the trial if it fails.
+  bool FailsHealthCheck(Subscription* subscription) {
+    if (stops_ || !installer_.CheckHealth()) return false;
+    // The program may be stopping too.
+    if (stops_) return false;
+    subscription->Report(installer_.report());
+    if (installer_.report().trial_failure().empty()) return false;
+    installer_.LeaveTrial();
+    return true;
   }
 
   void PassOnTrial(Subscription* subscription) {

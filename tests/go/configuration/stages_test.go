@@ -528,18 +528,42 @@ func TestARolloutFitsALimitOfRequests(t *testing.T) {
 
 func TestCanariesOutlastTheirLimitOfRequests(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	f := newSynced(r, 12)
-	author := r.rollOut("new", "100%", "--bake=1h")
-	f.allHave("new")
-	author.kill()
-	r.ctl("limit", "set", "slow", "--prefix=/p/", "--requests=2")
-	r.ctl("rollout", "promote", "1")
-	for i, program := range f.programs {
-		program.await("Switched to revision 3")
-		if loaded := f.loaded(i); !slices.Equal(loaded, []string{"old", "new"}) {
-			t.Errorf("program %d has loaded %v", i, loaded)
-		}
+	for _, end := range []string{"promote", "promote before another", "abort"} {
+		t.Run(end, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, 1)
+			r.write("/p/a", "1", "/p/b", "1")
+			f := &synced{rig: r}
+			for range 10 {
+				command := r.command("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a live/b) >>loaded")
+				command.Dir = t.TempDir()
+				f.homes, f.programs = append(f.homes, command.Dir), append(f.programs, start(t, command))
+			}
+			r.awaitTriers("/p/", len(f.homes))
+			author := r.rollOut("2", "100%", "--bake=1h")
+			f.allHave("21")
+			author.kill()
+			r.write("/p/b", "2")
+			f.allHave("22")
+			wanted, lastLine := []string{"11", "21", "22"}, "Switched to revision 4"
+			switch end {
+			case "abort":
+				wanted, lastLine = append(wanted, "12"), "Switched to revision 3"
+			case "promote before another":
+				next := start(t, r.command("apply", folder(t, files{"b": "3"}), "--prefix=/p", "--rollout=100%", "--bake=1h"))
+				next.await("take part in rollout 1")
+				next.kill()
+				wanted, lastLine = append(wanted, "23"), "Trying rollout 2"
+			}
+			r.ctl("limit", "set", "slow", "--prefix=/p/", "--requests=2")
+			r.ctl("rollout", strings.Fields(end)[0], "1")
+			for i, program := range f.programs {
+				program.await(lastLine)
+				if loaded := f.loaded(i); !slices.Equal(loaded, wanted) {
+					t.Errorf("program %d has loaded %v", i, loaded)
+				}
+			}
+		})
 	}
 }
 
