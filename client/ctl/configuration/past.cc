@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "client/ctl/applications/applications.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
 
@@ -25,7 +26,10 @@ absl::StatusOr<KeysAtMoment> ReadPages(const Client& client, config::ReadRequest
   size_t bytes = 0;
   LateProgress progress("Read", 0, "keys");
   do {
-    ASSIGN_OR_RETURN(config::ReadResponse page, client.Read(request));
+    // Readers that share a limit of requests would never finish if each began anew.
+    const auto read = [&] { return client.Read(request); };
+    ASSIGN_OR_RETURN(config::ReadResponse page,
+                     request.page().empty() ? read() : WhileBusy(absl::Seconds(1), read));
     keys.revision = page.revision();
     keys.lacks_deleted_keys = keys.lacks_deleted_keys || page.lacks_deleted_keys();
     keys.unknown_keys.insert(page.unknown_keys().begin(), page.unknown_keys().end());

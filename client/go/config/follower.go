@@ -205,6 +205,8 @@ func (f *follower) keepReporting(s *session) {
 }
 
 func (f *follower) load(s *session, revision int64) error {
+	// A start uses the cache file as soon as each member has refused once.
+	s.waitsForLimit = f.config.stored.Load() != nil || f.failures >= len(f.config.options.Endpoints)
 	prefix := f.config.options.Prefix
 	values := map[string]string{}
 	from, end := max(prefix, "\x00"), clientv3.GetPrefixRangeEnd(prefix)

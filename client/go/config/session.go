@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,8 @@ type session struct {
 	interval time.Duration
 	// Makes reads serializable, which a standby requires.
 	stale bool
+	// Applications that share a limit of requests would never finish a load if each began anew.
+	waitsForLimit bool
 }
 
 // inSession returns why the session has ended.
@@ -77,11 +80,18 @@ func inSession(life context.Context, options *Options, endpoint string, patience
 }
 
 func (s *session) get(key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	s.watchdog.Reset(time.Duration(s.patience.Load()))
+	const triesMax = 60
 	if s.stale {
 		options = append(options, clientv3.WithSerializable())
 	}
-	return s.client.Get(s.ctx, key, options...)
+	for tries := 1; ; tries++ {
+		s.watchdog.Reset(time.Duration(s.patience.Load()))
+		response, err := s.client.Get(s.ctx, key, options...)
+		if !isOverRequestLimit(err) || !s.waitsForLimit || tries == triesMax {
+			return response, err
+		}
+		s.unwatched(func() { pause(s.ctx, time.Second/2+rand.N(time.Second)) })
+	}
 }
 
 // newestRevision also fails if the user may not read the prefix. Unless the session is stale, only a
@@ -107,7 +117,13 @@ func isReadOnly(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "datum: read-only:")
 }
 
-func isTooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+func isOverRequestLimit(err error) bool {
+	return status.Code(err) == codes.ResourceExhausted && strings.HasSuffix(err.Error(), " a second")
+}
+
+func isTooLarge(err error) bool {
+	return status.Code(err) == codes.ResourceExhausted && !isOverRequestLimit(err)
+}
 
 // watch also asks for progress until the channel's reader stops, so a healthy member is never silent.
 func (s *session) watch(prefix string, from int64) func(yield func(clientv3.WatchResponse) bool) {

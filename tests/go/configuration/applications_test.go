@@ -31,6 +31,7 @@ func TestApplicationsOutsideTheCheckout(t *testing.T) {
 		"rollout": made.runRollout, "spring": made.runSpring, "spring on a standby": made.runSpringOnAStandby,
 		"token file": made.runWithATokenFile, "beside": made.runBesideOtherLibraries, "callbacks": made.runCallbacksInJava,
 		"slow callback":      made.outlastATokenInJava,
+		"limit":              made.loadUnderALimit,
 		"twenty":             made.rollOutToTwenty,
 		"trials in Java":     made.tryInJava,
 		"trials in Spring":   made.tryInSpring,

@@ -84,6 +84,21 @@ func (p projects) runOutages(t *testing.T) {
 	awaitAll(all, "authentication failed")
 }
 
+// A load needs more requests than the limit allows at once.
+func (p projects) loadUnderALimit(t *testing.T) {
+	r := newRig(t, 1)
+	r.write("/app/a.yaml", "port: 1")
+	apps := p.apps(r, "follow", t.TempDir())
+	awaitAll(apps, "port 1\n")
+	signalAll(apps, syscall.SIGSTOP)
+	r.killAll()
+	must.Succeed(t, r.RestartAll())
+	r.write("/app/a.yaml", "port: 2")
+	r.ctl("limit", "set", "slow", "--prefix=/app/", "--requests=1")
+	signalAll(apps, syscall.SIGCONT)
+	awaitAll(apps, "port 2\n")
+}
+
 func awaitCached(t testing.TB, value string, paths ...string) {
 	t.Helper()
 	for _, path := range paths {

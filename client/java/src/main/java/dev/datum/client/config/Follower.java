@@ -241,7 +241,7 @@ final class Follower implements Runnable {
       try {
         page = session.range(request.build());
       } catch (StatusRuntimeException error) {
-        if (error.getStatus().getCode() != Status.Code.RESOURCE_EXHAUSTED || keys == 1) {
+        if (!Session.isTooLarge(error) || keys == 1) {
           throw error;
         }
         request.setLimit(Math.max(keys / 8, 1));
@@ -258,6 +258,10 @@ final class Follower implements Runnable {
   }
 
   private void load(Session session, long at) {
+    // A start uses the cache file as soon as each member has refused once.
+    if (config.stored() != null || failures >= options.endpoints.size()) {
+      session.waitForLimit();
+    }
     Map<ByteString, ByteString> values = new HashMap<>();
     ranges.forEach(range -> read(session, range, at, values));
     View view = new View(values, at, session.stale(), options.strict);
@@ -281,6 +285,7 @@ final class Follower implements Runnable {
       return;
     }
     if (ranges.size() > 1) {
+      session.waitForLimit();
       // The same revision may have changed another range, whose response is still to come.
       load(session, newestRevision(session));
       return;

@@ -35,7 +35,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -53,6 +55,7 @@ final class Session implements AutoCloseable {
     }
   }
 
+  private static final int TRIES_MAX = 60;
   private static final Metadata.Key<String> TOKEN =
       Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
   private static final Metadata.Key<String> HAS_LEADER =
@@ -72,6 +75,7 @@ final class Session implements AutoCloseable {
   // Null before the login. Empty if the cluster needs none.
   private String token;
   private boolean stale;
+  private boolean waitsForLimit;
 
   Session(Options options, String endpoint, Duration patience) throws IOException {
     this.options = options;
@@ -101,6 +105,16 @@ final class Session implements AutoCloseable {
     return error.getMessage().contains("datum: read-only:");
   }
 
+  private static boolean isOverRequestLimit(StatusRuntimeException error) {
+    return error.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED
+        && error.getMessage().endsWith(" a second");
+  }
+
+  static boolean isTooLarge(StatusRuntimeException error) {
+    return error.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED
+        && !isOverRequestLimit(error);
+  }
+
   /** Makes reads serializable, which a standby requires. */
   void allowStale() {
     stale = true;
@@ -110,9 +124,25 @@ final class Session implements AutoCloseable {
     return stale;
   }
 
+  /** Applications that share a limit of requests would never finish a load if each began anew. */
+  void waitForLimit() {
+    waitsForLimit = true;
+  }
+
   RangeResponse range(RangeRequest request) {
     RangeRequest sent = request.toBuilder().setSerializable(stale).build();
-    return call(KVGrpc.newBlockingStub(channel), stub -> stub.range(sent));
+    for (int tries = 1; ; tries++) {
+      try {
+        return call(KVGrpc.newBlockingStub(channel), stub -> stub.range(sent));
+      } catch (StatusRuntimeException error) {
+        if (!isOverRequestLimit(error) || !waitsForLimit || tries == TRIES_MAX) {
+          throw error;
+        }
+      }
+      // An interrupt stays set, and cancels the next call.
+      long pauseMs = ThreadLocalRandom.current().nextLong(500, 1500);
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pauseMs));
+    }
   }
 
   /**
