@@ -68,6 +68,11 @@ bool Installer::AwaitKilledRun(const Question& gives_up) const {
 
 void Installer::Take(KeysAtMoment keys, const Question& may_have_ended) {
   is_trial_written_ = false;
+  // A new trial falls back to the good files, which lack all that was written during the last one.
+  if (trial_.has_value() && report_.tried_ms() == 0 && folder_.HasTrial()) {
+    stored_ = keys;
+    LeaveEndedTrial();
+  }
   if (trial_.has_value() && Try(keys, may_have_ended)) {
     stored_ = std::move(keys);
     return;

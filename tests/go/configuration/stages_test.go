@@ -567,6 +567,30 @@ func TestCanariesOutlastTheirLimitOfRequests(t *testing.T) {
 	}
 }
 
+// The health check is busy while the first rollout ends and the second begins.
+func TestARefusedTrialFallsBackToTheRolloutBeforeIt(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1", "/p/b", "1")
+	gate := t.TempDir()
+	command := r.command("sync", "live", "--prefix=/p", "--exec-timeout=5m",
+		"--reload=grep -q 1 live/b && echo $(cat live/a) >>loaded", "--health=echo busy >>loaded; while [ -e "+gate+" ]; do sleep .1; done")
+	command.Dir = t.TempDir()
+	f := &synced{rig: r, homes: []string{command.Dir}}
+	canary := start(t, command)
+	r.awaitTriers("/p/", 1)
+	r.rollOut("2", "1", "--bake=1h")
+	f.allHave("busy")
+	start(t, r.command("apply", folder(t, files{"b": "2"}), "--prefix=/p", "--rollout=1", "--bake=1h")).await("take part in rollout 1")
+	r.ctl("rollout", "promote", "1")
+	must.Happen(t, "the second rollout has its canary", func() bool { return strings.Contains(r.ctl("rollout", "show", "2"), "sync-") })
+	must.Succeed(t, os.Remove(gate))
+	canary.await("Refused rollout 2")
+	if loaded := f.loaded(0); slices.Contains(loaded[1:], "1") {
+		t.Errorf("the program has loaded %v", loaded)
+	}
+}
+
 func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
