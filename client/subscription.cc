@@ -53,6 +53,7 @@ class Subscription::Calls {
 
   std::optional<datum::applications::Trial> TakeTrial() {
     const std::lock_guard lock(mutex_);
+    first_end_.reset();
     return std::exchange(trial_, std::nullopt);
   }
 
@@ -126,9 +127,9 @@ class Subscription::Calls {
       const std::lock_guard lock(mutex_);
       is_reporting_ = is_open;
       if (is_open && response.has_trial()) {
-        if (trial_ && trial_->written_as() > 0)
-          response.mutable_trial()->set_written_as(trial_->written_as());
         trial_ = std::move(*response.mutable_trial());
+        if (!first_end_ && trial_->rollout() == 0) first_end_ = trial_->written_as();
+        trial_->set_written_as(first_end_.value_or(0));
       }
       news_.notify_all();
     }
@@ -165,6 +166,7 @@ class Subscription::Calls {
   bool is_report_new_ = true;
   bool is_reporting_ = true;
   std::optional<datum::applications::Trial> trial_;
+  std::optional<int64_t> first_end_;
 };
 
 absl::StatusOr<std::unique_ptr<Subscription>> Subscription::Open(const Client& client,

@@ -36,7 +36,7 @@ class Subscription {
   void Report(const datum::applications::ReportRequest& report);
   // Sends a last report, and waits a moment until the member has it.
   void SayStop();
-  // The newest one since the last call. It keeps `written_as` of those that it has replaced.
+  // The newest one since the last call. Its `written_as` is that of the first end since then.
   std::optional<datum::applications::Trial> TakeTrial();
   // True if TakeTrial has one, or if none can come any more.
   bool HasTrialOrEnd() { return AwaitChange(INT64_MAX, absl::ZeroDuration()).value_or(true); }
