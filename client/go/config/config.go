@@ -84,6 +84,8 @@ type Config struct {
 	// The view that belongs in the cache file, if it is not there yet.
 	unsaved *View
 	trial   *trial
+	// Takes the newest message that has come between the write of the trial and its revision.
+	nextTrial func()
 }
 
 // Open returns when it has loaded the prefix. If no member answers, it returns the stale view of
@@ -214,6 +216,10 @@ func (c *Config) publish(stored *View, names []string) {
 		c.dropTrial()
 	}
 	c.show(names)
+	if next := c.nextTrial; next != nil {
+		c.nextTrial = nil
+		next()
+	}
 }
 
 // show needs the mutex. names are those of the stored keys that have changed.

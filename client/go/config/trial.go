@@ -46,15 +46,26 @@ func (t *trial) endsWith(stored *View, names []string) bool {
 		stored.revision > t.basedOn && slices.ContainsFunc(names, isOwn)
 }
 
-// takeTrial does nothing after the end of the call, because a later call knows better.
 func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 	c.reporter.noteArrival(sent.Rollout)
 	defer c.reporter.noteArrival(0)
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	c.setTrial(call, sent)
+}
+
+// The next four need the mutex.
+
+// setTrial does nothing after the end of the call, because a later call knows better.
+func (c *Config) setTrial(call context.Context, sent *applicationspb.Trial) {
 	if call.Err() != nil || c.stored.Load() == nil || c.trial != nil && c.trial.rollout == sent.Rollout {
 		return
 	}
+	if c.trial != nil && c.trial.writtenAs != 0 {
+		c.nextTrial = func() { c.setTrial(call, sent) }
+		return
+	}
+	c.nextTrial = nil
 	hasFailed := c.reporter.noteRollout(sent.Rollout)
 	if c.trial != nil && sent.WrittenAs > c.stored.Load().revision {
 		c.trial.writtenAs = sent.WrittenAs
@@ -72,8 +83,6 @@ func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 		c.show(nil)
 	}
 }
-
-// The next three need the mutex.
 
 func (c *Config) dropTrial() {
 	if c.trial != nil && c.trial.endChecks != nil {

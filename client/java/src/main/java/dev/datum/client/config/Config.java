@@ -41,6 +41,8 @@ public final class Config implements AutoCloseable {
   // The names of a trial from which onChange has failed to return.
   private List<String> unreturned = List.of();
   private boolean isFromServer;
+  // Takes the newest message that has come between the write of the trial and its revision.
+  private Runnable nextTrial;
   private volatile boolean closed;
 
   private Config(Options options) {
@@ -195,13 +197,22 @@ public final class Config implements AutoCloseable {
       isFromServer = true;
       trials.noteStored(next, names);
       show(names);
+      if (nextTrial != null) {
+        Runnable take = nextTrial;
+        nextTrial = null;
+        take.run();
+      }
     }
   }
 
   /** Does nothing after the end of the session, because a later one knows better. */
   void takeTrial(Session session, Trial sent) {
     synchronized (lock) {
-      if (!closed && !session.isClosed() && stored != null && trials.take(sent, stored)) {
+      if (closed || session.isClosed() || stored == null) {
+        return;
+      }
+      nextTrial = trials.isWritten() ? () -> takeTrial(session, sent) : null;
+      if (nextTrial == null && trials.take(sent, stored)) {
         show(List.of());
       }
     }

@@ -40,6 +40,11 @@ final class Trials {
     this.onUnhealthy = onUnhealthy;
   }
 
+  /** True from the news of the trial's write until that revision arrives. */
+  boolean isWritten() {
+    return trial != null && trial.getWrittenAs() != 0;
+  }
+
   /** Returns true if the application needs another view. */
   boolean take(Trial sent, View stored) {
     final boolean hadOne = trial != null;
