@@ -234,7 +234,10 @@ func (f *follower) load(s *session, revision int64) error {
 	}
 	view := &View{values: values, revision: revision, stale: s.stale, strict: f.config.options.Strict,
 		reads: &f.config.reporter.reads}
-	s.unwatched(func() { f.config.publish(view, differences(before, values)) })
+	s.unwatched(func() {
+		f.config.expectLoad(revision)
+		f.config.publish(view, differences(before, values))
+	})
 	f.tell(nil)
 	return nil
 }

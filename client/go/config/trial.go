@@ -18,6 +18,8 @@ const healthInterval = time.Second
 // A trial has the values of a rollout. They lie over the stored keys, and are never saved.
 type trial struct {
 	rollout, basedOn, writtenAs int64
+	// The call that has told writtenAs.
+	writtenIn context.Context
 	// By name.
 	changes map[string]*applicationspb.Trial_Change
 	// Nil until the application has accepted the trial.
@@ -54,6 +56,16 @@ func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 	c.setTrial(call, sent)
 }
 
+// expectLoad lets a load end a trial whose write an earlier call has told. A restored cluster may
+// never reach that revision.
+func (c *Config) expectLoad(revision int64) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if t := c.trial; t != nil && t.writtenAs != 0 && t.writtenIn.Err() != nil {
+		t.writtenAs = revision
+	}
+}
+
 // The next four need the mutex.
 
 // setTrial does nothing after the end of the call, because a later call knows better.
@@ -68,7 +80,7 @@ func (c *Config) setTrial(call context.Context, sent *applicationspb.Trial) {
 	c.nextTrial = nil
 	hasFailed := c.reporter.noteRollout(sent.Rollout)
 	if c.trial != nil && sent.WrittenAs > c.stored.Load().revision {
-		c.trial.writtenAs = sent.WrittenAs
+		c.trial.writtenAs, c.trial.writtenIn = sent.WrittenAs, call
 		return
 	}
 	c.dropTrial()

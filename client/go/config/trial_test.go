@@ -3,6 +3,7 @@
 package config
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,26 @@ import (
 
 	"datum.dev/client/go/applicationspb"
 )
+
+func TestOnlyTheLoadOfALaterSessionEndsAWrittenTrialEarly(t *testing.T) {
+	config := newConfig(Options{})
+	load := func() int64 {
+		config.expectLoad(2)
+		config.publish(&View{revision: 2, values: map[string]string{}, reads: &config.reporter.reads}, nil)
+		return config.View().rollout
+	}
+	load()
+	call, end := context.WithCancel(t.Context())
+	config.takeTrial(call, &applicationspb.Trial{Rollout: 1})
+	config.takeTrial(call, &applicationspb.Trial{WrittenAs: 3})
+	if load() != 1 {
+		t.Error("a load from before the write has ended the trial")
+	}
+	end()
+	if load() != 0 {
+		t.Error("the trial has outlasted a restore")
+	}
+}
 
 // Trials and stored keys come in two calls, and the keys may lag by any number of rollouts.
 func TestAWrittenTrialNeverFlipsBack(t *testing.T) {

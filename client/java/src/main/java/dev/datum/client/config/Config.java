@@ -205,6 +205,13 @@ public final class Config implements AutoCloseable {
     }
   }
 
+  void publishLoad(View loaded) {
+    synchronized (lock) {
+      trials.expectLoad(loaded.revision());
+      publish(loaded, loaded.changesSince(stored));
+    }
+  }
+
   /** Does nothing after the end of the session, because a later one knows better. */
   void takeTrial(Session session, Trial sent) {
     synchronized (lock) {
@@ -212,7 +219,7 @@ public final class Config implements AutoCloseable {
         return;
       }
       nextTrial = trials.isWritten() ? () -> takeTrial(session, sent) : null;
-      if (nextTrial == null && trials.take(sent, stored)) {
+      if (nextTrial == null && trials.take(session, sent, stored)) {
         show(List.of());
       }
     }

@@ -264,8 +264,7 @@ final class Follower implements Runnable {
     }
     Map<ByteString, ByteString> values = new HashMap<>();
     ranges.forEach(range -> read(session, range, at, values));
-    View view = new View(values, at, session.stale(), options.strict);
-    config.publish(view, view.changesSince(config.stored()));
+    config.publishLoad(new View(values, at, session.stale(), options.strict));
     news.offer(new News("loaded", false));
   }
 

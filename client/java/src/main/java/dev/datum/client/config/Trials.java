@@ -27,6 +27,8 @@ final class Trials {
   private final Map<ByteString, Trial.Change> changes = new HashMap<>();
   // Null without a trial.
   private Trial trial;
+  // The session that has told of its write.
+  private Session writtenIn;
   // Null until the application has accepted the trial.
   private volatile Thread checker;
   // Null unless a return to the stored keys will be repeated.
@@ -45,8 +47,18 @@ final class Trials {
     return trial != null && trial.getWrittenAs() != 0;
   }
 
+  /**
+   * Lets a load end a trial whose write an earlier session has told. A restored cluster may never
+   * reach that revision.
+   */
+  void expectLoad(long revision) {
+    if (isWritten() && writtenIn.isClosed()) {
+      trial = trial.toBuilder().setWrittenAs(revision).build();
+    }
+  }
+
   /** Returns true if the application needs another view. */
-  boolean take(Trial sent, View stored) {
+  boolean take(Session session, Trial sent, View stored) {
     final boolean hadOne = trial != null;
     if (hadOne && trial.getRollout() == sent.getRollout()) {
       return false;
@@ -54,6 +66,7 @@ final class Trials {
     boolean hasFailed = reporter.noteRollout(sent.getRollout());
     if (hadOne && sent.getWrittenAs() > stored.revision()) {
       trial = trial.toBuilder().setWrittenAs(sent.getWrittenAs()).build();
+      writtenIn = session;
       return false;
     }
     drop();
