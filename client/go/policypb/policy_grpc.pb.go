@@ -656,7 +656,8 @@ type RolloutsClient interface {
 	// For the author, and for those who may write or approve the plan. Only an administrator promotes
 	// the stages of a policy.
 	Steer(ctx context.Context, in *SteerRequest, opts ...grpc.CallOption) (*ProposalResponse, error)
-	// For a revision that was written with a Wait, until 10 minutes after its end. Else NOT_FOUND.
+	// For a revision that was written with a Wait, or for its undo, until 10 minutes after the
+	// wait's end. Else NOT_FOUND.
 	Outcome(ctx context.Context, in *OutcomeRequest, opts ...grpc.CallOption) (*OutcomeResponse, error)
 }
 
@@ -720,7 +721,8 @@ type RolloutsServer interface {
 	// For the author, and for those who may write or approve the plan. Only an administrator promotes
 	// the stages of a policy.
 	Steer(context.Context, *SteerRequest) (*ProposalResponse, error)
-	// For a revision that was written with a Wait, until 10 minutes after its end. Else NOT_FOUND.
+	// For a revision that was written with a Wait, or for its undo, until 10 minutes after the
+	// wait's end. Else NOT_FOUND.
 	Outcome(context.Context, *OutcomeRequest) (*OutcomeResponse, error)
 	mustEmbedUnimplementedRolloutsServer()
 }
