@@ -11,11 +11,11 @@
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "base/utf8.h"
-#include "client/ctl/applications/applications.h"
 #include "client/ctl/applications/later_changes.h"
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/json.h"
 #include "store/policy/stages.h"
 

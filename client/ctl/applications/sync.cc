@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/random.h"
@@ -22,6 +21,7 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/text.h"
 #include "client/subscription.h"
 
@@ -35,10 +35,6 @@ absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string
   // Under a limit of requests, the question above may use up the allowance each time.
   absl::SleepFor(absl::Seconds(1));
   return ReadPrefix(client, prefix, std::nullopt);
-}
-
-bool IsOverRequestLimit(const absl::Status& status) {
-  return absl::IsResourceExhausted(status) && absl::EndsWith(status.message(), " a second");
 }
 
 // Passes each revision to the installer. It uses one member at a time, and takes them in turn.

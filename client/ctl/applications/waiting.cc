@@ -16,6 +16,7 @@
 #include "client/ctl/applications/applications.h"
 #include "client/ctl/applications/later_changes.h"
 #include "client/ctl/applications/stages.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/text.h"
 #include "server/applications/verdicts.h"
 #include "store/policy/refusal.h"

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "client/ctl/applications/applications.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
 
