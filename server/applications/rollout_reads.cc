@@ -46,13 +46,17 @@ void HideInVerdict(const store::Access& access, datum::policy::Verdict* verdict)
   }
 }
 
+const store::WaitRecord* FindWaitOrUndo(const store::View& view, int64_t revision) {
+  if (const store::WaitRecord* const record = view.policy->FindWait(revision)) return record;
+  for (const auto& [written, wait] : view.policy->waits) {
+    if (revision > 0 && wait->outcome().undone_as() == revision) return wait.get();
+  }
+  return nullptr;
+}
+
 absl::Status ReadOutcome(const Gate* gate, const store::View& view, const store::Caller& caller,
                          const OutcomeRequest& request, OutcomeResponse* response) {
-  const store::WaitRecord* record = view.policy->FindWait(request.revision());
-  for (const auto& [revision, wait] : view.policy->waits) {
-    if (request.revision() > 0 && wait->outcome().undone_as() == request.revision())
-      record = wait.get();
-  }
+  const store::WaitRecord* const record = FindWaitOrUndo(view, request.revision());
   if (record == nullptr) return store::ErrorStatus(store::Error::kWaitNotFound);
   ASSIGN_OR_RETURN(
       const auto plan,
