@@ -2,6 +2,8 @@
 
 #include "server/api/cluster_service.h"
 
+#include <atomic>
+#include <memory>
 #include <utility>
 
 #include "base/status.h"
@@ -61,6 +63,14 @@ constexpr Method kMemberPromote = {
     .audited_fields = "ID",
 };
 
+rpc::UnaryDone OnlyFirstAnswer(rpc::UnaryDone done) {
+  const auto waiting = std::make_shared<rpc::UnaryDone>(std::move(done));
+  const auto answered = std::make_shared<std::atomic<bool>>(false);
+  return [waiting, answered](const absl::Status& status, rpc::Answer response) {
+    if (!answered->exchange(true)) std::exchange(*waiting, nullptr)(status, std::move(response));
+  };
+}
+
 }  // namespace
 
 void ClusterService::Register(MethodRegistry* registry) const {
@@ -82,6 +92,8 @@ void ClusterService::Register(MethodRegistry* registry) const {
           [this](const rpc::Call& call, const etcdserverpb::MemberRemoveRequest& request,
                  rpc::UnaryDone done) {
             const uint64_t id = request.id();
+            if (id == options_.connections.self && gate_->CheckServed().ok())
+              done = AnswerOwnRemoval(gate_->DeadlineOf(call), std::move(done));
             Change(
                 call,
                 [this, id](const Membership& now) -> absl::StatusOr<PlannedChange> {
@@ -144,6 +156,26 @@ void ClusterService::Add(const rpc::Call& call, const etcdserverpb::MemberAddReq
         return planned;
       },
       std::move(done));
+}
+
+// The leader does not send a follower the entry that removes it. The follower learns of the commit
+// when another member refuses it, and that can be later than the timeout of the change.
+rpc::UnaryDone ClusterService::AnswerOwnRemoval(base::TimePoint deadline,
+                                                rpc::UnaryDone done) const {
+  const rpc::UnaryDone once = OnlyFirstAnswer(std::move(done));
+  options_.await_removal(deadline, [this, once](bool removed) {
+    if (!removed) return;
+    etcdserverpb::MemberRemoveResponse response;
+    gate_->FillHeader(response.mutable_header());
+    for (const auto& [id, member] : state_->membership().members) {
+      if (id != options_.connections.self) *response.add_members() = WireMember(member);
+    }
+    rpc::Reply(once, absl::OkStatus(), response);
+  });
+  return [this, deadline, once](const absl::Status& status, rpc::Answer response) {
+    if (status != ErrorStatus(WireError::kTimeout)) return once(status, std::move(response));
+    options_.await_removal(deadline, [once, status](bool) { once(status, ""); });
+  };
 }
 
 void ClusterService::Change(const rpc::Call& call, Plan plan, rpc::UnaryDone done) const {

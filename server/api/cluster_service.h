@@ -26,6 +26,9 @@ struct ClusterServiceOptions {
   // Returns a random number. The id of an added member depends on it.
   std::function<uint64_t()> salt;
   size_t max_learners = 1;
+  // See MemberKeeper::AwaitRemoval.
+  std::function<void(base::TimePoint, std::function<void(bool removed)>)> await_removal =
+      [](base::TimePoint, const auto& done) { done(false); };
 };
 
 class ClusterService {
@@ -42,6 +45,7 @@ class ClusterService {
   void Change(const rpc::Call& call, Plan plan, rpc::UnaryDone done) const;
   void Add(const rpc::Call& call, const etcdserverpb::MemberAddRequest& request,
            rpc::UnaryDone done) const;
+  rpc::UnaryDone AnswerOwnRemoval(base::TimePoint deadline, rpc::UnaryDone done) const;
 
   const Gate* const gate_;
   const State* const state_;

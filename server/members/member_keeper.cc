@@ -37,6 +37,26 @@ void MemberKeeper::OnRefused(const std::string& why) {
   if (why == kRemovedText) removed_ = true;
 }
 
+void MemberKeeper::AwaitRemoval(base::TimePoint deadline, std::function<void(bool removed)> done) {
+  const std::lock_guard lock(removal_waits_mutex_);
+  removal_waits_.emplace(deadline, std::move(done));
+}
+
+void MemberKeeper::EndRemovalWaits(base::TimePoint due) {
+  std::unique_lock lock(removal_waits_mutex_);
+  while (!removal_waits_.empty() && removal_waits_.begin()->first <= due) {
+    const auto wait = removal_waits_.extract(removal_waits_.begin());
+    lock.unlock();
+    wait.mapped()(removed_);
+    lock.lock();
+  }
+}
+
+void MemberKeeper::Join() {
+  worker_.Join();
+  EndRemovalWaits(base::kForever);
+}
+
 void MemberKeeper::Start(bool abstaining) {
   if (abstaining) LogAbstaining(true, /*votes=*/false);
   worker_.Repeat("members", [this] {
@@ -51,7 +71,9 @@ void MemberKeeper::RunOnce(base::TimePoint now) {
   const raft::NodeStatus status = parts_.replica->status();
   parts_.transfers->EndFinished(status, now);
   if (membership.removed.count(parts_.identity.self) > 0) removed_ = true;
-  if (removed_ && !ended_) {
+  const bool removed = removed_;
+  EndRemovalWaits(removed ? base::kForever : now);
+  if (removed && !ended_) {
     ended_ = true;
     parts_.on_removed(kRemovedText);
   }

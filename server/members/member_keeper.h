@@ -12,6 +12,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -54,11 +55,13 @@ class MemberKeeper {
   void OnNews() { news_ = true; }
   // Must be called when another member refuses messages from this one.
   void OnRefused(const std::string& why);
+  // Calls `done` when this member learns of its removal, at the deadline, or in Join.
+  void AwaitRemoval(base::TimePoint deadline, std::function<void(bool removed)> done);
   // Starts the thread that calls RunOnce.
   // `abstaining`: the node has begun so. It may have stopped by the first look at its status.
   void Start(bool abstaining);
   void Stop() { worker_.Stop(); }
-  void Join() { worker_.Join(); }
+  void Join();
   // Does the work that is due.
 
   void RunOnce(base::TimePoint now);
@@ -74,6 +77,7 @@ class MemberKeeper {
     bool logged = false;
   };
 
+  void EndRemovalWaits(base::TimePoint due);
   void FollowMembership(const Membership& membership);
   std::string WhatLacks(const Member& member) const;
   // The changes by member id.
@@ -90,6 +94,9 @@ class MemberKeeper {
   std::atomic<bool> removed_{false};
   // A change that this member proposed is pending.
   std::atomic<bool> changing_{false};
+  std::mutex removal_waits_mutex_;
+  // By deadline.
+  std::multimap<base::TimePoint, std::function<void(bool removed)>> removal_waits_;
 
   // These are used by RunOnce only.
   bool ended_ = false;

@@ -32,7 +32,7 @@ constexpr Method kHealthWatch = {
     .keys = kNoKeys,
 };
 
-ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
+ClusterServiceOptions ClusterOptionsOf(LocalMember* member) {
   const uint64_t self = member->storage->identity().member_id();
   ClusterServiceOptions options;
   options.strict_reconfig_check = member->config.strict_reconfig_check;
@@ -46,6 +46,7 @@ ClusterServiceOptions ClusterOptionsOf(const LocalMember* member) {
   options.connections.connected = [member, self](uint64_t id) {
     return id == self || member->peers.ConnectedSince(id).has_value();
   };
+  options.await_removal = std::bind_front(&MemberKeeper::AwaitRemoval, &member->keeper);
   options.salt = base::EntropySeed;
   return options;
 }

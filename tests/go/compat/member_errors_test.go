@@ -5,6 +5,7 @@ package compat
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -168,4 +169,22 @@ func TestTheOnlyMemberIsNotRemoved(t *testing.T) {
 		code = codes.Unknown // etcd's own table says FailedPrecondition (docs/api/differences.md)
 	}
 	m.refused("remove the only one", err, code, "etcdserver: re-configuration failed due to not enough started members")
+}
+
+func TestAMemberAnswersItsOwnRemoval(t *testing.T) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	m := &membersOf{launcher.ForTest(t, 3, "--strict-reconfig-check=false"), t, ctx}
+	leader, follower := m.leaderAndFollower()
+	for gone, s := range []services{follower, leader} {
+		self, err := s.maintenance.Status(ctx, &etcdserverpb.StatusRequest{})
+		must.Succeed(t, err)
+		id := self.Header.MemberId
+		left, err := s.cluster.MemberRemove(ctx, &etcdserverpb.MemberRemoveRequest{ID: id})
+		must.Succeed(t, err)
+		isSelf := func(member *etcdserverpb.Member) bool { return member.ID == id }
+		if len(left.Members) != 2-gone || slices.ContainsFunc(left.Members, isSelf) {
+			t.Errorf("after the removal of %x, the members are %v", id, left.Members)
+		}
+	}
 }

@@ -123,6 +123,19 @@ TEST_F(MemberKeeperTest, RaftGetsAListedMemberThatItLacks) {
   EXPECT_EQ(raft::DecodeConfigurationCommand(command)->configuration, state_.known.configuration());
 }
 
+TEST_F(MemberKeeperTest, WaitsEndWithTheRemovalOrAtTheirDeadline) {
+  std::vector<bool> answers;
+  const auto note = [&](bool removed) { answers.push_back(removed); };
+  keeper_.AwaitRemoval(clock_.now + 9 * kTurn, note);
+  keeper_.AwaitRemoval(clock_.now + kTurn, note);
+  Tried(1);
+  EXPECT_TRUE(answers.empty());
+  Tried(1);
+  keeper_.OnRefused(kRemovedText);
+  Tried(2);
+  EXPECT_EQ(answers, (std::vector{false, true}));
+}
+
 TEST_F(MemberKeeperTest, OnlyTheLeaderPromotes) {
   AddThatWaits(4);
   replica_.node.leader = raft::NodeId(2);
