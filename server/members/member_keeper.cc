@@ -38,8 +38,12 @@ void MemberKeeper::OnRefused(const std::string& why) {
 }
 
 void MemberKeeper::AwaitRemoval(base::TimePoint deadline, std::function<void(bool removed)> done) {
-  const std::lock_guard lock(removal_waits_mutex_);
-  removal_waits_.emplace(deadline, std::move(done));
+  {
+    const std::lock_guard lock(removal_waits_mutex_);
+    removal_waits_.emplace(deadline, std::move(done));
+  }
+  // The member does not end while a call is open.
+  if (stopped_) EndRemovalWaits(base::kForever);
 }
 
 void MemberKeeper::EndRemovalWaits(base::TimePoint due) {
@@ -52,8 +56,9 @@ void MemberKeeper::EndRemovalWaits(base::TimePoint due) {
   }
 }
 
-void MemberKeeper::Join() {
-  worker_.Join();
+void MemberKeeper::Stop() {
+  worker_.Stop();
+  stopped_ = true;
   EndRemovalWaits(base::kForever);
 }
 

@@ -55,13 +55,13 @@ class MemberKeeper {
   void OnNews() { news_ = true; }
   // Must be called when another member refuses messages from this one.
   void OnRefused(const std::string& why);
-  // Calls `done` when this member learns of its removal, at the deadline, or in Join.
+  // Calls `done` when this member learns of its removal, at the deadline, or after Stop.
   void AwaitRemoval(base::TimePoint deadline, std::function<void(bool removed)> done);
   // Starts the thread that calls RunOnce.
   // `abstaining`: the node has begun so. It may have stopped by the first look at its status.
   void Start(bool abstaining);
-  void Stop() { worker_.Stop(); }
-  void Join();
+  void Stop();
+  void Join() { worker_.Join(); }
   // Does the work that is due.
 
   void RunOnce(base::TimePoint now);
@@ -94,6 +94,7 @@ class MemberKeeper {
   std::atomic<bool> removed_{false};
   // A change that this member proposed is pending.
   std::atomic<bool> changing_{false};
+  std::atomic<bool> stopped_{false};
   std::mutex removal_waits_mutex_;
   // By deadline.
   std::multimap<base::TimePoint, std::function<void(bool removed)>> removal_waits_;

@@ -188,3 +188,28 @@ func TestAMemberAnswersItsOwnRemoval(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberStopsWhileItsOwnRemovalIsPending(t *testing.T) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	m := &membersOf{launcher.ForTest(t, 3, "--strict-reconfig-check=false"), t, ctx}
+	leader, err := m.Leader(ctx)
+	must.Succeed(t, err)
+	other, err := m.Follower(ctx)
+	must.Succeed(t, err)
+	s := m.at(leader)
+	self, err := s.maintenance.Status(ctx, &etcdserverpb.StatusRequest{})
+	must.Succeed(t, err)
+	// The removal needs both members that stay.
+	must.Succeed(t, other.Kill9())
+	answer := make(chan error, 1)
+	go func() {
+		_, err := s.cluster.MemberRemove(ctx, &etcdserverpb.MemberRemoveRequest{ID: self.Header.MemberId})
+		answer <- err
+	}()
+	time.Sleep(time.Second)
+	must.Succeed(t, leader.Stop())
+	if err := <-answer; err == nil && !isEtcd() {
+		t.Error("the removal has succeeded without a quorum")
+	}
+}
