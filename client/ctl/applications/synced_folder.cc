@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <fstream>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -40,6 +41,10 @@ std::string DigestOfFiles(const Files& files) {
     digest.Add(content);
   }
   return absl::BytesToHexString(digest.Finish());
+}
+
+fs::path DigestPathOf(const fs::path& version) {
+  return SyncedFolder::FolderOf(version) += ".digest";
 }
 
 absl::Status StatusAt(const fs::path& path, const std::error_code& error) {
@@ -227,6 +232,9 @@ fs::path SyncedFolder::VersionBehind(const Path& link) const {
 }
 
 bool SyncedFolder::Has(const Files& files, const Path& version) {
+  std::string written;
+  if (std::ifstream(DigestPathOf(version)) >> written && written != DigestOfFiles(files))
+    return false;
   const auto paths = PathsIn<fs::recursive_directory_iterator>(version);
   const auto is_file = [](const Path& path) {
     std::error_code error;
@@ -237,6 +245,17 @@ bool SyncedFolder::Has(const Files& files, const Path& version) {
              files, [&](const auto& file) { return FileHas(version / file.first, file.second); });
 }
 
+// The file is private, because a digest confirms the guess of a secret.
+void SyncedFolder::NoteWritten(const Files& files, const Path& version) {
+  const Path path = DigestPathOf(version);
+  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (file < 0) return;
+  const std::string digest = DigestOfFiles(files);
+  if (write(file, digest.data(), digest.size()) != std::ssize(digest) || fsync(file) != 0)
+    unlink(path.c_str());
+  close(file);
+}
+
 absl::StatusOr<std::vector<fs::path>> SyncedFolder::ResetSpares() const {
   std::error_code error;
   ASSIGN_OR_RETURN(const auto others, PathsIn<fs::directory_iterator>(versions_));
@@ -244,6 +263,8 @@ absl::StatusOr<std::vector<fs::path>> SyncedFolder::ResetSpares() const {
                                  Good(),
                                  FolderOf(Current()),
                                  FolderOf(Good()),
+                                 DigestPathOf(Current()),
+                                 DigestPathOf(Good()),
                                  versions_ / kGoodLink,
                                  versions_ / kReloadMark,
                                  versions_ / kRefusedMark};
@@ -290,6 +311,7 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, const std::st
   ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
   paths.push_back(folder);
   for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
+  NoteWritten(files, folder);
   // After a restore, a revision can come again with other files.
   Path version = versions_ / absl::StrCat(revision, "-", unique, is_trial ? kTrialEnding : "");
   RETURN_IF_ERROR(SetLink(version, folder.filename()));

@@ -43,9 +43,12 @@ class SyncedFolder {
   Path Good() const;
   // True if the current version is that of a rollout, and there is a good one to return to.
   bool HasTrial() const;
-  // True if the current version has exactly these files.
+  // True if the current version was written with exactly these files, and still has them. The
+  // program has not loaded what somebody else has put there.
   bool Has(const Files& files) const { return Has(files, Current()); }
   static bool Has(const Files& files, const Path& version);
+  // For a version that lacks this note, because 0.3 has written it or the disk was full.
+  static void NoteWritten(const Files& files, const Path& version);
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
   // old files has time until the next change.

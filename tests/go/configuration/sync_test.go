@@ -84,6 +84,27 @@ func TestSyncKeepsTheLastGoodFiles(t *testing.T) {
 	r.refused("no end within 50ms", "sync", home+"/slow", "--prefix=/p", "--once", "--check=sleep 600", "--exec-timeout=50ms")
 }
 
+func TestSyncLoadsAChangeThatSomebodyHasAlreadyMadeInItsFolder(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	once := []string{"sync", home + "/conf", "--prefix=/p", "--once", "--reload=cd " + home + "; cat conf/* >>loaded"}
+	r.write("/p/a", "1")
+	r.ctl(once...)
+	// As 0.3 has left the folder.
+	shell(t, home, "rm -f .conf.datum/*.digest")
+	r.ctl(once...)
+	for _, edit := range []string{"printf 2 >conf/a", "printf 3 >conf/b", "rm conf/a"} {
+		shell(t, home, edit+"; rm -rf copy; cp -rL conf copy")
+		r.ctl("apply", home+"/copy", "--prefix=/p", "--yes")
+		r.ctl(once...)
+		r.ctl(once...)
+	}
+	if got := shell(t, home, "cat loaded"); got != "12233" {
+		t.Fatal(got)
+	}
+}
+
 func TestSyncAcceptsNoFilesThatItsProgramHasNotLoaded(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
@@ -197,7 +218,7 @@ func TestNoFolderKeepsRefusedFilesOrLosesWhatTheCheckHasMade(t *testing.T) {
 		if got := shell(t, home, "grep -r bad "+strings.Join(found, " ")+" || true"); got != "" {
 			t.Fatalf("a program that has resolved the link can read %s", got)
 		}
-		if got := shell(t, home, "find .conf.datum -type f"); strings.Count(got, "\n") > 4 {
+		if got := shell(t, home, "find .conf.datum -mindepth 2 -type f"); strings.Count(got, "\n") > 4 {
 			t.Fatalf("%s are more than two copies of two files", got)
 		}
 	}
