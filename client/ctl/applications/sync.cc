@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
 #include <csignal>
@@ -159,6 +161,22 @@ class SyncLoop {
   std::set<std::string> causes_;
 };
 
+// A hang-up still ends the process, but only after the loop has left its trial.
+int RunUntilHangUp(SyncLoop loop) {
+  static std::atomic<bool> has_hung_up = false;
+  const auto stop = [](int) {
+    has_hung_up = true;
+    kill(getpid(), SIGTERM);
+  };
+  // nohup ignores the signal.
+  const auto before = std::signal(SIGHUP, SIG_IGN);
+  if (before != SIG_IGN) std::signal(SIGHUP, stop);
+  const int code = loop.Run();
+  std::signal(SIGHUP, before);
+  if (has_hung_up) std::raise(SIGHUP);
+  return code;
+}
+
 Exit RunSync(Command* command, const SyncArguments& wanted) {
   const Arguments& arguments = command->arguments;
   const std::string prefix = FolderPrefix(arguments.keys.prefix.value_or(""));
@@ -169,10 +187,12 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
   // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
+  // The reader of the output may end during a trial.
+  if (std::signal(SIGPIPE, SIG_IGN) != SIG_IGN) std::signal(SIGPIPE, [](int) {});
   Installer installer(wanted, prefix, folder.get());
   if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });
   installer.LeaveTrial();
-  if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
+  if (!wanted.once) return RunUntilHangUp(SyncLoop(arguments.options, prefix, &installer));
   ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));
   installer.Take(std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"datum.dev/tests/must"
@@ -74,6 +75,32 @@ func TestARefusedTrialFallsBackToTheRolloutBeforeIt(t *testing.T) {
 	must.Succeed(t, os.Remove(gate))
 	canary.await("Refused rollout 2")
 	if loaded := f.loaded(0); slices.Contains(loaded[1:], "1") {
+		t.Errorf("the program has loaded %v", loaded)
+	}
+}
+
+func TestACanaryLeavesItsTrialWhenItsTerminalCloses(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1")
+	reader, writer, err := os.Pipe()
+	must.Succeed(t, err)
+	defer writer.Close()
+	command := r.command("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a) >>loaded")
+	// The test itself may run under nohup.
+	command.Path, command.Args = "/usr/bin/env", append([]string{"env", "--default-signal"}, command.Args...)
+	command.Dir, command.Stdout = t.TempDir(), writer
+	must.Succeed(t, command.Start())
+	defer command.Process.Kill()
+	f := &synced{rig: r, homes: []string{command.Dir}}
+	r.awaitTriers("/p/", 1)
+	must.Succeed(t, reader.Close())
+	r.rollOut("2", "1", "--bake=1h")
+	f.allHave("2")
+	must.Succeed(t, command.Process.Signal(syscall.SIGHUP))
+	command.Wait()
+	r.has(command.ProcessState.String(), "hangup")
+	if loaded := f.loaded(0); !slices.Equal(loaded, []string{"1", "2", "1"}) {
 		t.Errorf("the program has loaded %v", loaded)
 	}
 }
