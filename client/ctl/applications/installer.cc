@@ -240,7 +240,8 @@ absl::Status Installer::Install(const Files& files, int64_t revision,
   }
   const SyncedFolder::Path good = folder_.Good();
   if (good == folder_.Current() && folder_.Has(files)) {
-    SyncedFolder::NoteWritten(files, good);
+    // The folder may be read-only.
+    folder_.NoteWritten(files, good).IgnoreError();
     return folder_.OwesReload() ? Reload(good) : absl::OkStatus();
   }
   if (wanted_.reload.empty() && !folder_.Current().empty() && folder_.WasRefused(files)) {

@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <fstream>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -40,7 +39,8 @@ std::string DigestOfFiles(const Files& files) {
     digest.Add(absl::StrCat(name.size(), " ", content.size(), " ", name));
     digest.Add(content);
   }
-  return absl::BytesToHexString(digest.Finish());
+  // A link of this length fits into its inode, so a full disk takes it.
+  return absl::BytesToHexString(digest.Finish()).substr(0, 32);
 }
 
 fs::path DigestPathOf(const fs::path& version) {
@@ -232,9 +232,9 @@ fs::path SyncedFolder::VersionBehind(const Path& link) const {
 }
 
 bool SyncedFolder::Has(const Files& files, const Path& version) {
-  std::string written;
-  if (std::ifstream(DigestPathOf(version)) >> written && written != DigestOfFiles(files))
-    return false;
+  std::error_code has_no_note;
+  const Path written = fs::read_symlink(DigestPathOf(version), has_no_note);
+  if (!has_no_note && written != DigestOfFiles(files)) return false;
   const auto paths = PathsIn<fs::recursive_directory_iterator>(version);
   const auto is_file = [](const Path& path) {
     std::error_code error;
@@ -245,15 +245,10 @@ bool SyncedFolder::Has(const Files& files, const Path& version) {
              files, [&](const auto& file) { return FileHas(version / file.first, file.second); });
 }
 
-// The file is private, because a digest confirms the guess of a secret.
-void SyncedFolder::NoteWritten(const Files& files, const Path& version) {
-  const Path path = DigestPathOf(version);
-  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (file < 0) return;
-  const std::string digest = DigestOfFiles(files);
-  if (write(file, digest.data(), digest.size()) != std::ssize(digest) || fsync(file) != 0)
-    unlink(path.c_str());
-  close(file);
+absl::Status SyncedFolder::NoteWritten(const Files& files, const Path& version) const {
+  std::error_code error;
+  if (fs::is_symlink(DigestPathOf(version), error)) return absl::OkStatus();
+  return SetLink(DigestPathOf(version), DigestOfFiles(files));
 }
 
 absl::StatusOr<std::vector<fs::path>> SyncedFolder::ResetSpares() const {
@@ -311,7 +306,7 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, const std::st
   ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
   paths.push_back(folder);
   for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
-  NoteWritten(files, folder);
+  RETURN_IF_ERROR(NoteWritten(files, folder));
   // After a restore, a revision can come again with other files.
   Path version = versions_ / absl::StrCat(revision, "-", unique, is_trial ? kTrialEnding : "");
   RETURN_IF_ERROR(SetLink(version, folder.filename()));

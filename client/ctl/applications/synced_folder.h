@@ -47,8 +47,8 @@ class SyncedFolder {
   // program has not loaded what somebody else has put there.
   bool Has(const Files& files) const { return Has(files, Current()); }
   static bool Has(const Files& files, const Path& version);
-  // For a version that lacks this note, because 0.3 has written it or the disk was full.
-  static void NoteWritten(const Files& files, const Path& version);
+  // Notes the files of a version, unless it has that note. Those of 0.3 have none.
+  absl::Status NoteWritten(const Files& files, const Path& version) const;
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
   // old files has time until the next change.

@@ -96,7 +96,7 @@ func TestSyncLoadsAChangeThatSomebodyHasAlreadyMadeInItsFolder(t *testing.T) {
 	r.ctl(once...)
 	for _, edit := range []string{"printf 2 >conf/a", "printf 3 >conf/b", "rm conf/a"} {
 		shell(t, home, edit+"; rm -rf copy; cp -rL conf copy")
-		r.ctl("apply", home+"/copy", "--prefix=/p", "--yes")
+		r.ctl("apply", home+"/copy", "--prefix=/p", "--prune", "--yes")
 		r.ctl(once...)
 		r.ctl(once...)
 	}
@@ -218,7 +218,7 @@ func TestNoFolderKeepsRefusedFilesOrLosesWhatTheCheckHasMade(t *testing.T) {
 		if got := shell(t, home, "grep -r bad "+strings.Join(found, " ")+" || true"); got != "" {
 			t.Fatalf("a program that has resolved the link can read %s", got)
 		}
-		if got := shell(t, home, "find .conf.datum -mindepth 2 -type f"); strings.Count(got, "\n") > 4 {
+		if got := shell(t, home, "find .conf.datum -type f"); strings.Count(got, "\n") > 4 {
 			t.Fatalf("%s are more than two copies of two files", got)
 		}
 	}
