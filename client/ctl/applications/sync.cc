@@ -78,6 +78,9 @@ class SyncLoop {
     installer_.ForgetRevisions();
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
+      // A named pipe may have got a new reader.
+      std::cout.clear();
+      std::cerr.clear();
       absl::StatusOr<KeysAtMoment> read = ReadWithinLimit(*client, subscription.get());
       if (stops_ && !read.ok()) break;
       ASSIGN_OR_RETURN(KeysAtMoment keys, std::move(read));
@@ -161,21 +164,31 @@ class SyncLoop {
   std::set<std::string> causes_;
 };
 
-// A hang-up still ends the process, but only after the loop has left its trial.
-int RunUntilHangUp(SyncLoop loop) {
-  static std::atomic<bool> has_hung_up = false;
-  const auto stop = [](int) {
-    has_hung_up = true;
-    kill(getpid(), SIGTERM);
-  };
-  // nohup ignores the signal.
-  const auto before = std::signal(SIGHUP, SIG_IGN);
-  if (before != SIG_IGN) std::signal(SIGHUP, stop);
-  const int code = loop.Run();
-  std::signal(SIGHUP, before);
-  if (has_hung_up) std::raise(SIGHUP);
-  return code;
+// An ignored signal, as under nohup, stays ignored.
+void HandleUnlessIgnored(int number, void (*handler)(int)) {
+  if (std::signal(number, SIG_IGN) != SIG_IGN) std::signal(number, handler);
 }
+
+// While this lives, SIGHUP stops the loop, which leaves its trial. The signal then ends the
+// process.
+class DelayedHangUp {
+ public:
+  DelayedHangUp() {
+    // The first process of a container ignores the signal.
+    if (getpid() == 1) return;
+    HandleUnlessIgnored(SIGHUP, [](int) {
+      has_hung_up = true;
+      kill(getpid(), SIGTERM);
+    });
+  }
+  ~DelayedHangUp() {
+    HandleUnlessIgnored(SIGHUP, SIG_DFL);
+    if (has_hung_up) std::raise(SIGHUP);
+  }
+
+ private:
+  static inline std::atomic<bool> has_hung_up = false;
+};
 
 Exit RunSync(Command* command, const SyncArguments& wanted) {
   const Arguments& arguments = command->arguments;
@@ -188,11 +201,12 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
   // The reader of the output may end during a trial.
-  if (std::signal(SIGPIPE, SIG_IGN) != SIG_IGN) std::signal(SIGPIPE, [](int) {});
+  HandleUnlessIgnored(SIGPIPE, [](int) {});
+  const auto hang_up = wanted.once ? nullptr : std::make_unique<DelayedHangUp>();
   Installer installer(wanted, prefix, folder.get());
   if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });
   installer.LeaveTrial();
-  if (!wanted.once) return RunUntilHangUp(SyncLoop(arguments.options, prefix, &installer));
+  if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
   ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));
   installer.Take(std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;
