@@ -41,6 +41,11 @@ std::string DefaultName(const SyncArguments& wanted) {
   return absl::StrCat("sync-", absl::Hex(commands), "@", host.data());
 }
 
+void WarnOf(const absl::Status& status) {
+  if (!status.ok())
+    std::cerr << "Warning: " << base::Printable(std::string(status.message())) << "\n";
+}
+
 }  // namespace
 
 Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
@@ -204,13 +209,13 @@ void Installer::RepeatReload() {
 void Installer::ReturnToGood() const {
   if (!folder_.HasTrial()) return;
   absl::Status left = folder_.SetOwesReload(true);
-  left.Update(folder_.SwitchTo(folder_.Good()));
+  left.Update(SwitchBackTo(folder_.Good()));
   if (left.ok())
     std::cout << "Returned to revision " << SyncedFolder::RevisionOf(folder_.Good()) << "\n"
               << std::flush;
   left.Update(Reload(folder_.Current()));
   left.Update(folder_.ResetSpares().status());
-  if (!left.ok()) std::cerr << "Warning: " << base::Printable(std::string(left.message())) << "\n";
+  WarnOf(left);
 }
 
 Files Installer::FilesOf(KeysAtMoment* keys) {
@@ -230,18 +235,18 @@ Files Installer::FilesOf(KeysAtMoment* keys) {
   return files;
 }
 
-absl::Status Installer::Install(const Files& files, int64_t revision,
-                                const Question& is_unwanted) const {
+absl::Status Installer::Install(const Files& files, int64_t revision, const Question& is_unwanted) {
   if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
   if (folder_.HasTrial() && folder_.Has(files)) {
     if (trial_) return absl::OkStatus();
     RETURN_IF_ERROR(folder_.RenameCurrent(revision));
-    return Keep(folder_.Current(), revision);
+    return Keep(files, folder_.Current(), revision);
   }
   const SyncedFolder::Path good = folder_.Good();
   if (good == folder_.Current() && folder_.Has(files)) {
     // The folder may be read-only.
     folder_.NoteWritten(files, good).IgnoreError();
+    good_files_ = files;
     return folder_.OwesReload() ? Reload(good) : absl::OkStatus();
   }
   if (wanted_.reload.empty() && !folder_.Current().empty() && folder_.WasRefused(files)) {
@@ -265,23 +270,32 @@ absl::Status Installer::Install(const Files& files, int64_t revision,
   if (!folder_.Current().empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
   RETURN_IF_ERROR(folder_.SwitchTo(version));
   absl::Status reloaded = Reload(version);
-  if (reloaded.ok()) return Keep(version, revision);
+  if (reloaded.ok()) return Keep(files, version, revision);
   // The program may need the first files before it can start.
   if (good.empty()) return reloaded;
-  RETURN_IF_ERROR(folder_.SwitchTo(good));
+  RETURN_IF_ERROR(SwitchBackTo(good));
   if (!Reload(good).ok() || trial_) return reloaded;
   RETURN_IF_ERROR(folder_.MarkRefused(files));
   return absl::AbortedError(reloaded.message());
 }
 
-absl::Status Installer::Keep(const SyncedFolder::Path& version, int64_t revision) const {
+absl::Status Installer::Keep(const Files& files, const SyncedFolder::Path& version,
+                             int64_t revision) {
   if (trial_) {
     std::cout << "Trying rollout " << trial_->rollout() << "\n" << std::flush;
   } else {
+    good_files_.clear();
     RETURN_IF_ERROR(folder_.MarkGood(version));
+    if (SyncedFolder::Has(files, version)) good_files_ = files;
     std::cout << "Switched to revision " << revision << "\n" << std::flush;
   }
   return absl::OkStatus();
+}
+
+// Somebody may have edited the good files since the program has loaded them.
+absl::Status Installer::SwitchBackTo(const SyncedFolder::Path& good) const {
+  if (!good_files_.empty()) WarnOf(SyncedFolder::Repair(good_files_, good));
+  return folder_.SwitchTo(good);
 }
 
 // A run without the flag leaves the reload to the next run that has it.

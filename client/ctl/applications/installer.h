@@ -71,10 +71,10 @@ class Installer {
   void RepeatReload();
   Files FilesOf(KeysAtMoment* keys);
   // Errors: Aborted if the files are the cause for certain. Cancelled if `is_unwanted`.
-  absl::Status Install(const Files& files, int64_t revision,
-                       const Question& is_unwanted = nullptr) const;
+  absl::Status Install(const Files& files, int64_t revision, const Question& is_unwanted = nullptr);
   // The program has loaded this version.
-  absl::Status Keep(const SyncedFolder::Path& version, int64_t revision) const;
+  absl::Status Keep(const Files& files, const SyncedFolder::Path& version, int64_t revision);
+  absl::Status SwitchBackTo(const SyncedFolder::Path& good) const;
   absl::Status Reload(const SyncedFolder::Path& version) const;
   absl::Status RunHook(const char* flag, const std::string& command,
                        const SyncedFolder::Path& version, const std::string& guarded_in = "") const;
@@ -85,6 +85,8 @@ class Installer {
   const base::SystemClock clock_;
   datum::applications::ReportRequest report_;
   std::vector<std::string> unfit_;
+  // Empty if this run has not accepted any, or if the commands change them.
+  Files good_files_;
   absl::Status refusal_;
   Files refused_files_;
   base::Duration retry_pause_;

@@ -105,6 +105,14 @@ absl::Status Fill(const fs::path& folder, const Files& files) {
   return absl::OkStatus();
 }
 
+absl::Status FillDurably(const fs::path& folder, const Files& files) {
+  RETURN_IF_ERROR(Fill(folder, files));
+  ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
+  paths.push_back(folder);
+  for (const fs::path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
+  return absl::OkStatus();
+}
+
 // Only root may give a folder away, or change that of another user.
 void CopyAccess(const fs::path& from, const fs::path& to) {
   struct stat access = {};
@@ -302,10 +310,7 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, const std::st
   // A crash can leave a second spare. It stays, because it may have a watcher.
   ASSIGN_OR_RETURN(const auto spares, ResetSpares());
   const Path folder = spares.empty() ? versions_ / ("files." + unique) : spares.front();
-  RETURN_IF_ERROR(Fill(folder, files));
-  ASSIGN_OR_RETURN(auto paths, PathsIn<fs::recursive_directory_iterator>(folder));
-  paths.push_back(folder);
-  for (const Path& path : paths) RETURN_IF_ERROR(SyncToDisk(path));
+  RETURN_IF_ERROR(FillDurably(folder, files));
   RETURN_IF_ERROR(NoteWritten(files, folder));
   // After a restore, a revision can come again with other files.
   Path version = versions_ / absl::StrCat(revision, "-", unique, is_trial ? kTrialEnding : "");
@@ -327,6 +332,10 @@ absl::Status SyncedFolder::TryDeletes(const Files& files, const std::string& rev
   std::error_code error;
   fs::remove_all(folder, error);
   return checked;
+}
+
+absl::Status SyncedFolder::Repair(const Files& files, const Path& version) {
+  return Has(files, version) ? absl::OkStatus() : FillDurably(FolderOf(version), files);
 }
 
 fs::path SyncedFolder::FolderOf(const Path& version) {

@@ -61,6 +61,8 @@ class SyncedFolder {
   // Gives the folders that are not in use the current files, and returns those folders. They then
   // have neither refused files nor deleted secrets.
   absl::StatusOr<std::vector<Path>> ResetSpares() const;
+  // Undoes the edits in a version that was written with `files`, and is not the current one.
+  static absl::Status Repair(const Files& files, const Path& version);
   absl::Status SwitchTo(const Path& version) const;
   // Gives the current files a version of this revision, without events.
   absl::Status RenameCurrent(int64_t revision) const;

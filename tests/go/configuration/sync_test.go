@@ -105,6 +105,23 @@ func TestSyncLoadsAChangeThatSomebodyHasAlreadyMadeInItsFolder(t *testing.T) {
 	}
 }
 
+func TestSyncFallsBackToTheGoodFilesWithoutEdits(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1", "/p/b", "1")
+	command := r.command("sync", "live", "--prefix=/p", "--reload=! grep bad live/a && echo $(cat live/*) >>loaded")
+	command.Dir = t.TempDir()
+	start(t, command)
+	r.awaitTriers("/p/", 1)
+	for i, edit := range []string{"printf draft >live/b", "printf draft >live/c", "rm live/b"} {
+		shell(t, command.Dir, edit)
+		r.refused("--reload has failed", "apply", folder(t, files{"a": fmt.Sprint("bad", i)}), "--prefix=/p", "--wait")
+	}
+	if got := shell(t, command.Dir, "cat loaded"); got != strings.Repeat("11\n", 4) {
+		t.Fatal(got)
+	}
+}
+
 func TestSyncAcceptsNoFilesThatItsProgramHasNotLoaded(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)
