@@ -169,25 +169,29 @@ void HandleUnlessIgnored(int number, void (*handler)(int)) {
   if (std::signal(number, SIG_IGN) != SIG_IGN) std::signal(number, handler);
 }
 
-// While this lives, SIGHUP stops the loop, which leaves its trial. The signal then ends the
-// process.
-class DelayedHangUp {
+// While this lives, SIGHUP and SIGQUIT stop the loop, which leaves its trial. The signal then ends
+// the process.
+class DelayedSignals {
  public:
-  DelayedHangUp() {
-    // The first process of a container ignores the signal.
+  DelayedSignals() {
+    // The first process of a container ignores them.
     if (getpid() == 1) return;
-    HandleUnlessIgnored(SIGHUP, [](int) {
-      has_hung_up = true;
+    Handle([](int number) {
+      caught = number;
       kill(getpid(), SIGTERM);
     });
   }
-  ~DelayedHangUp() {
-    HandleUnlessIgnored(SIGHUP, SIG_DFL);
-    if (has_hung_up) std::raise(SIGHUP);
+  ~DelayedSignals() {
+    Handle(SIG_DFL);
+    if (caught != 0) std::raise(caught);
   }
 
  private:
-  static inline std::atomic<bool> has_hung_up = false;
+  static void Handle(void (*handler)(int)) {
+    for (const int number : {SIGHUP, SIGQUIT}) HandleUnlessIgnored(number, handler);
+  }
+
+  static inline std::atomic<int> caught = 0;
 };
 
 Exit RunSync(Command* command, const SyncArguments& wanted) {
@@ -202,7 +206,7 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   std::signal(SIGXFSZ, [](int) {});
   // The reader of the output may end during a trial.
   HandleUnlessIgnored(SIGPIPE, [](int) {});
-  const auto hang_up = wanted.once ? nullptr : std::make_unique<DelayedHangUp>();
+  const auto delayed = wanted.once ? nullptr : std::make_unique<DelayedSignals>();
   Installer installer(wanted, prefix, folder.get());
   if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });
   installer.LeaveTrial();

@@ -76,6 +76,8 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output, int input) {
   posix_spawnattr_setsigmask(&attributes, &none);
   posix_spawnattr_setflags(&attributes,
                            POSIX_SPAWN_SETSIGMASK | (output >= 0 ? POSIX_SPAWN_SETPGROUP : 0));
+  // The parent may have left this signal ignored, and waitpid then gets no exit code.
+  std::signal(SIGCHLD, SIG_DFL);
   pid_t id = 0;
   const int error =
       posix_spawnp(&id, words[0], &files, &attributes, words.data(), variables.data());

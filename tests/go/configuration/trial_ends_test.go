@@ -87,8 +87,8 @@ func TestACanaryLeavesItsTrialWhenItsTerminalCloses(t *testing.T) {
 	must.Succeed(t, err)
 	defer writer.Close()
 	command := r.command("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a) >>loaded")
-	// The test itself may run under nohup.
-	command.Path, command.Args = "/usr/bin/env", append([]string{"env", "--default-signal"}, command.Args...)
+	// The test itself may run under nohup. Some supervisors pass on an ignored SIGCHLD.
+	command.Path, command.Args = "/usr/bin/env", append([]string{"env", "--default-signal", "--ignore-signal=CHLD"}, command.Args...)
 	command.Dir, command.Stdout = t.TempDir(), writer
 	must.Succeed(t, command.Start())
 	defer command.Process.Kill()
