@@ -96,8 +96,7 @@ absl::StatusOr<std::string> RunChild(Child child) {
     close(pipe[0]);
   };
   const ChildGuard guard(child.guarded_in, child.timeout);
-  ASSIGN_OR_RETURN(const pid_t id, Spawn(&child, pipe[1]));
-  guard.Watch(id);
+  ASSIGN_OR_RETURN(const pid_t id, guard.Start(child, pipe[1]));
 
   // A daemon that the child starts keeps the pipe open, so only the child's own end counts.
   const base::SystemClock clock;

@@ -7,10 +7,8 @@
 #include <unistd.h>
 
 #include <csignal>
-#include <cstdio>
 
 #include "absl/strings/str_cat.h"
-#include "client/ctl/files/child.h"
 
 namespace client {
 namespace {
@@ -47,8 +45,12 @@ ChildGuard::~ChildGuard() {
   }
 }
 
-void ChildGuard::Watch(pid_t child) const {
-  if (shell_ != 0) dprintf(pipe_[1], "%d\n", child);
+// The child names itself to the guard, because this process may die just after it has started it.
+absl::StatusOr<pid_t> ChildGuard::Start(Child child, int output) const {
+  if (shell_ == 0) return Spawn(&child, output);
+  child.words.insert(child.words.begin(),
+                     {"/bin/sh", "-c", R"(echo $$ >&0; exec "$@" </dev/null)", "sh"});
+  return Spawn(&child, output, /*input=*/pipe_[1]);
 }
 
 bool ChildGuard::IsActiveIn(const std::string& folder) {

@@ -17,6 +17,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "client/ctl/files/child.h"
 
 namespace client {
 
@@ -27,8 +28,8 @@ class ChildGuard {
   ChildGuard(const ChildGuard&) = delete;
   ChildGuard& operator=(const ChildGuard&) = delete;
 
-  // Requires: the child leads a process group.
-  void Watch(pid_t child) const;
+  // As Spawn. Requires: an `output`, so that the child leads a process group.
+  absl::StatusOr<pid_t> Start(Child child, int output) const;
 
   static bool IsActiveIn(const std::string& folder);
 
