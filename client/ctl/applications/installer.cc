@@ -246,8 +246,9 @@ absl::Status Installer::Install(const Files& files, int64_t revision, const Ques
   if (good == folder_.Current() && folder_.Has(files)) {
     // The folder may be read-only.
     folder_.NoteWritten(files, good).IgnoreError();
-    good_files_ = files;
-    return folder_.OwesReload() ? Reload(good) : absl::OkStatus();
+    absl::Status reloaded = folder_.OwesReload() ? Reload(good) : absl::OkStatus();
+    good_files_ = folder_.Has(files) ? files : Files();
+    return reloaded;
   }
   if (wanted_.reload.empty() && !folder_.Current().empty() && folder_.WasRefused(files)) {
     return absl::AbortedError("a reload has refused these files. A run with --reload tries again");
