@@ -87,7 +87,7 @@ absl::StatusOr<pid_t> Spawn(Child* child, int output, int input) {
   return id;
 }
 
-absl::StatusOr<std::string> RunChild(Child child) {
+absl::StatusOr<std::string> RunChild(const Child& child) {
   std::array<int, 2> pipe{};
   if (pipe2(pipe.data(), O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot make a pipe");
   const absl::Cleanup close_pipe = [&] {

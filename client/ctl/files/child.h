@@ -29,7 +29,7 @@ struct Child {
 
 // Returns what it has printed to stdout and stderr. Its input is empty.
 // Errors: unless it exits with 0, how it has ended, and then its output.
-absl::StatusOr<std::string> RunChild(Child child);
+absl::StatusOr<std::string> RunChild(const Child& child);
 
 // Only starts the program. With an `output` of -1, it shares the files and the group of this
 // process.
