@@ -8,7 +8,7 @@ from pathlib import Path
 import files
 from release import Release
 
-SUBCOMMANDS = re.compile(r"(?m)^Subcommands:\n((?:  .*\n)+)")
+SUBCOMMANDS = re.compile(r"(?m)^Subcommands:\n((?: .*\n)+)")
 SERVER_END = """\
 .SH FILES
 .TP
