@@ -205,7 +205,7 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
   // The reader of the output may end during a trial.
-  HandleUnlessIgnored(SIGPIPE, [](int) {});
+  if (!wanted.once) HandleUnlessIgnored(SIGPIPE, [](int) {});
   const auto delayed = wanted.once ? nullptr : std::make_unique<DelayedSignals>();
   Installer installer(wanted, prefix, folder.get());
   if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });

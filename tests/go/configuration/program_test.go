@@ -59,6 +59,21 @@ func (p *program) await(text string) {
 	}
 }
 
+// commandWithSignals is like command, also if the test itself runs under nohup. Some supervisors
+// pass on an ignored SIGCHLD.
+func (r *rig) commandWithSignals(arguments ...string) *exec.Cmd {
+	return exec.Command("env", append([]string{"--default-signal", "--ignore-signal=CHLD"}, r.command(arguments...).Args...)...)
+}
+
+// closedPipe returns an output whose reader has ended.
+func closedPipe(t testing.TB) *os.File {
+	reader, writer, err := os.Pipe()
+	must.Succeed(t, err)
+	must.Succeed(t, reader.Close())
+	t.Cleanup(func() { writer.Close() })
+	return writer
+}
+
 func TestDatumctlWatchLeavesAFrozenMember(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, "--grpc-keepalive-min-time=100ms")

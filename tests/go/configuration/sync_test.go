@@ -122,6 +122,56 @@ func TestSyncFallsBackToTheGoodFilesWithoutEdits(t *testing.T) {
 	}
 }
 
+func TestSyncFallsBackWithWhatAnOwedReloadHasWritten(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	for _, value := range []string{"1", "2"} {
+		r.write("/p/a", value)
+		r.ctl("sync", home+"/live", "--prefix=/p", "--once")
+	}
+	command := r.command("sync", "live", "--prefix=/p", "--reload=! grep bad live/a && { [ -e ran ] || touch ran live/made; }")
+	command.Dir = home
+	start(t, command)
+	r.awaitTriers("/p/", 1)
+	r.refused("--reload has failed", "apply", folder(t, files{"a": "bad"}), "--prefix=/p", "--wait")
+	r.folderHolds(home+"/live", files{"a": "2", "made": ""})
+}
+
+func TestSyncOnceDiesWithoutAReader(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1")
+	command := r.commandWithSignals("sync", t.TempDir()+"/live", "--prefix=/p", "--once")
+	command.Stdout = closedPipe(t)
+	r.has(fmt.Sprint(command.Run()), syscall.SIGPIPE.String())
+}
+
+func TestSyncPrintsAgainForTheNextReaderOfItsPipe(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	home := t.TempDir()
+	pipe := home + "/log"
+	must.Succeed(t, syscall.Mkfifo(pipe, 0o600))
+	openReader := func() *os.File { return must.Return[*os.File](t)(os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0)) }
+	first := openReader()
+	writer := must.Return[*os.File](t)(os.OpenFile(pipe, os.O_WRONLY, 0))
+	must.Succeed(t, first.Close())
+	r.write("/p/a", "1")
+	command := r.commandWithSignals("sync", home+"/live", "--prefix=/p")
+	command.Stdout = writer
+	must.Succeed(t, command.Start())
+	defer command.Process.Kill()
+	must.Succeed(t, writer.Close())
+	r.awaitTriers("/p/", 1)
+	second := openReader()
+	defer second.Close()
+	r.ctl("apply", folder(t, files{"a": "2"}), "--prefix=/p", "--wait")
+	must.Succeed(t, command.Process.Signal(syscall.SIGTERM))
+	must.Succeed(t, command.Wait())
+	r.has(string(must.Return[[]byte](t)(io.ReadAll(second))), "Switched to revision 3")
+}
+
 func TestSyncAcceptsNoFilesThatItsProgramHasNotLoaded(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)

@@ -81,26 +81,24 @@ func TestARefusedTrialFallsBackToTheRolloutBeforeIt(t *testing.T) {
 
 func TestACanaryLeavesItsTrialWhenItsTerminalCloses(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/p/a", "1")
-	reader, writer, err := os.Pipe()
-	must.Succeed(t, err)
-	defer writer.Close()
-	command := r.command("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a) >>loaded")
-	// The test itself may run under nohup. Some supervisors pass on an ignored SIGCHLD.
-	command.Path, command.Args = "/usr/bin/env", append([]string{"env", "--default-signal", "--ignore-signal=CHLD"}, command.Args...)
-	command.Dir, command.Stdout = t.TempDir(), writer
-	must.Succeed(t, command.Start())
-	defer command.Process.Kill()
-	f := &synced{rig: r, homes: []string{command.Dir}}
-	r.awaitTriers("/p/", 1)
-	must.Succeed(t, reader.Close())
-	r.rollOut("2", "1", "--bake=1h")
-	f.allHave("2")
-	must.Succeed(t, command.Process.Signal(syscall.SIGHUP))
-	command.Wait()
-	r.has(command.ProcessState.String(), "hangup")
-	if loaded := f.loaded(0); !slices.Equal(loaded, []string{"1", "2", "1"}) {
-		t.Errorf("the program has loaded %v", loaded)
+	for _, signal := range []syscall.Signal{syscall.SIGHUP, syscall.SIGQUIT} {
+		t.Run(signal.String(), func(t *testing.T) {
+			r := newRig(t, 1)
+			r.write("/p/a", "1")
+			command := r.commandWithSignals("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a) >>loaded")
+			command.Dir, command.Stdout = t.TempDir(), closedPipe(t)
+			must.Succeed(t, command.Start())
+			defer command.Process.Kill()
+			f := &synced{rig: r, homes: []string{command.Dir}}
+			r.awaitTriers("/p/", 1)
+			r.rollOut("2", "1", "--bake=1h")
+			f.allHave("2")
+			must.Succeed(t, command.Process.Signal(signal))
+			command.Wait()
+			r.has(command.ProcessState.String(), signal.String())
+			if loaded := f.loaded(0); !slices.Equal(loaded, []string{"1", "2", "1"}) {
+				t.Errorf("the program has loaded %v", loaded)
+			}
+		})
 	}
 }
