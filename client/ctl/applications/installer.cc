@@ -247,8 +247,11 @@ absl::Status Installer::Install(const Files& files, int64_t revision, const Ques
   if (good == folder_.Current() && folder_.Has(files)) {
     // The folder may be read-only.
     folder_.NoteWritten(files, good).IgnoreError();
-    absl::Status reloaded = folder_.OwesReload() ? Reload(good) : absl::OkStatus();
-    good_files_ = folder_.Has(files) ? files : Files();
+    good_files_ = files;
+    if (!folder_.OwesReload()) return absl::OkStatus();
+    absl::Status reloaded = Reload(good);
+    // The reload may have written into the folder.
+    if (!folder_.Has(files)) good_files_.clear();
     return reloaded;
   }
   if (wanted_.reload.empty() && !folder_.Current().empty() && folder_.WasRefused(files)) {
