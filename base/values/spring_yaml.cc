@@ -72,11 +72,13 @@ class SpringTokens {
     static const LazyRE2 kTabInBlockHeader = {R"(^[|>][^#\r\n]*\t)"};
     static const LazyRE2 kCommentAtBlockHeader = {R"(^[|>][-+\d]*#)"};
     static const LazyRE2 kUnknownEscape = {R"((?s)^"(?:[^\\]|\\.)*\\[/\t])"};
-    if (RE2::PartialMatch(written, follows_plain_ ? *kTabInIndentation : *kTabInBlockHeader))
-      return At(written, kUnreadTab);
-    if (RE2::PartialMatch(written, *kCommentAtBlockHeader))
-      return At(written, "a comment without a space before it");
-    if (RE2::PartialMatch(written, *kUnknownEscape))
+    // Debian 13's RE2 takes no std::string_view.
+    const auto has = [&](const LazyRE2& pattern) {
+      return RE2::PartialMatch({written.data(), written.size()}, *pattern);
+    };
+    if (has(follows_plain_ ? kTabInIndentation : kTabInBlockHeader)) return At(written, kUnreadTab);
+    if (has(kCommentAtBlockHeader)) return At(written, "a comment without a space before it");
+    if (has(kUnknownEscape))
       return At(written, "a backslash before a slash or tab. Leave the backslash out");
     if (follows_plain_ && brackets_ > 0 && written.find('?') != written.npos)
       return At(written, "? within brackets. Put the text in quotes");
