@@ -243,6 +243,13 @@ func (p projects) compareWithFreshStarts(t *testing.T, libraries ...string) {
 	for _, lines := range []string{"org.hibernate.SQL=debug\nlogging.level.sql=warn", "sql=warn\nlogging.level.org.hibernate.SQL=debug"} {
 		try(present.with(1, "group", "logging.level."+lines))
 	}
+	// A bad level stops a start only while it is in force.
+	overridden := present.with(0, "logging.level", "logging.level.Till=loud").with(1, "logging.level", "logging.level.till=error")
+	try(overridden)
+	try(overridden.with(1, "logging.level", ""))
+	// The first line sorts this document to the end of its file.
+	try(present.with(0, "logging.level", "zz=1\n#---\nspring.config.activate.on-profile=dev\nlogging.level.till=loud").with(1, "logging.level", ""))
+	try(present.with(0, "logging.level", ""))
 	// Only a later instance of the bean reads this placeholder.
 	for _, number := range []string{"7", "8"} {
 		try(present.with(1, "scoped", "scoped.number=${indirect}\nindirect="+number))

@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.boot.logging.LogLevel;
@@ -54,16 +55,21 @@ final class Snapshot {
       location.checkFound(files, view);
       var old = earlierFiles(location, imports, Objects.requireNonNullElse(earlier, view));
       List<PropertySource<?>> active = new ArrayList<>();
+      Map<ConfigurationPropertyName, String> badLevels = new LinkedHashMap<>();
       for (String key : files.keySet()) {
         if (isEmpty(files.get(key)) && !isEmpty(old.getOrDefault(key, List.of()))) {
           throw new IOException(key + " has become empty. To drop its properties, delete it");
         }
         for (PropertySource<?> document : files.get(key)) {
-          checkEarlySettings(key, document);
+          checkOnlyForApplication(key, document);
           if (isActive(document, imports)) {
             active.add(0, document);
+            noteBadLevels(key, document, badLevels);
           }
         }
+      }
+      if (!badLevels.isEmpty()) {
+        throw new IOException(badLevels.values().iterator().next() + " is no log level");
       }
       layers.put(location.label(), new Layer(active));
     }
@@ -106,24 +112,34 @@ final class Snapshot {
     return DigestUtils.md5DigestAsHex(all.getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Checks what Spring reads before it has any bean. */
-  private static void checkEarlySettings(String key, PropertySource<?> document)
+  private static void checkOnlyForApplication(String key, PropertySource<?> document)
       throws IOException {
     for (String name : ONLY_FOR_APPLICATION) {
       if (document.containsProperty(name) || document.containsProperty(name + "[0]")) {
         throw new IOException(key + " sets " + name + ", which only the application itself can");
       }
     }
-    for (Object name : ((Map<?, ?>) document.getSource()).keySet()) {
-      String level = String.valueOf(document.getProperty(name.toString()));
+  }
+
+  /** Spring reads the levels before it has any bean, but none that a later document overrides. */
+  private static void noteBadLevels(
+      String key, PropertySource<?> document, Map<ConfigurationPropertyName, String> bad) {
+    var names = namesOf(document).filter(name -> name.startsWith("logging.level.")).toList();
+    names.forEach(name -> bad.remove(Layer.relaxed(name)));
+    for (String name : names) {
+      String level = String.valueOf(document.getProperty(name));
       try {
-        if (name.toString().startsWith("logging.level.") && !level.contains("${")) {
+        if (!level.contains("${")) {
           ApplicationConversionService.getSharedInstance().convert(level, LogLevel.class);
         }
       } catch (ConversionFailedException error) {
-        throw new IOException(key + ": " + name + " is no log level", error);
+        bad.put(Layer.relaxed(name), key + ": " + name);
       }
     }
+  }
+
+  private static Stream<String> namesOf(PropertySource<?> document) {
+    return ((Map<?, ?>) document.getSource()).keySet().stream().map(Object::toString);
   }
 
   private static Map<String, List<PropertySource<?>>> earlierFiles(
@@ -138,8 +154,8 @@ final class Snapshot {
   /** Spring reads YAML that is no mapping as the one property "document". */
   private static boolean isEmpty(List<PropertySource<?>> file) {
     return file.stream()
-        .flatMap(one -> ((Map<?, ?>) one.getSource()).keySet().stream())
-        .allMatch(name -> name.toString().matches("document(\\[.*)?"));
+        .flatMap(Snapshot::namesOf)
+        .allMatch(name -> name.matches("document(\\[.*)?"));
   }
 
   private static boolean isActive(PropertySource<?> document, Imports imports) {
