@@ -211,12 +211,14 @@ void Installer::ReturnToGood() const {
   if (!folder_.HasTrial()) return;
   absl::Status left = folder_.SetOwesReload(true);
   left.Update(SwitchBackTo(folder_.Good()));
-  if (left.ok())
-    std::cout << "Returned to revision " << SyncedFolder::RevisionOf(folder_.Good()) << "\n"
-              << std::flush;
+  const bool has_returned = left.ok();
   left.Update(Reload(folder_.Current()));
   left.Update(folder_.ResetSpares().status());
   WarnOf(left);
+  // This comes last, because a single run dies here if its output has no reader.
+  if (has_returned)
+    std::cout << "Returned to revision " << SyncedFolder::RevisionOf(folder_.Good()) << "\n"
+              << std::flush;
 }
 
 Files Installer::FilesOf(KeysAtMoment* keys) {

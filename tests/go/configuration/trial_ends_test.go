@@ -5,6 +5,7 @@
 package configuration
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -100,5 +101,23 @@ func TestACanaryLeavesItsTrialWhenItsTerminalCloses(t *testing.T) {
 				t.Errorf("the program has loaded %v", loaded)
 			}
 		})
+	}
+}
+
+func TestASingleRunWithoutAReaderLeavesTheTrialOfAKilledCanary(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1)
+	r.write("/p/a", "1")
+	f := &synced{rig: r, homes: []string{t.TempDir()}}
+	canary := f.begin(0)
+	r.awaitTriers("/p/", 1)
+	r.rollOut("2", "1", "--bake=1h")
+	canary.await("Trying rollout")
+	canary.kill()
+	command := r.commandWithSignals("sync", "live", "--prefix=/p", "--once", "--reload=echo $(cat live/a) >>loaded")
+	command.Dir, command.Stdout = f.homes[0], closedPipe(t)
+	r.has(fmt.Sprint(command.Run()), syscall.SIGPIPE.String())
+	if loaded := f.loaded(0); !slices.Equal(loaded, []string{"1", "2", "1"}) {
+		t.Errorf("the program has loaded %v", loaded)
 	}
 }
