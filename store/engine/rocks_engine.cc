@@ -492,6 +492,9 @@ bool RocksEngine::TidyStep(uint64_t room_bytes) {
     database_->Rewrite({family, fits->first, fits->last});
     tidied = true;
   }
+  if (database_->note().in_use()) {
+    database_->note().Take("the removal of replaced files", DeleteReplacedFiles(database_->db()));
+  }
   return tidied;
 }
 

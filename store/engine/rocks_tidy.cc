@@ -8,7 +8,9 @@
 
 #include "base/crc32c.h"
 #include "base/status.h"
+#include "rocksdb/sst_file_manager.h"
 #include "rocksdb/table_properties.h"
+#include "rocksdb/version.h"
 #include "store/engine/rocks_status.h"
 
 namespace store {
@@ -51,6 +53,21 @@ class KeyChecksums final : public rocksdb::TablePropertiesCollectorFactory {
   const char* Name() const override { return kKeysProperty; }
 };
 
+bool IsWritingFiles(rocksdb::DB* db) {
+  uint64_t flushes = 0;
+  uint64_t compactions = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
+  db->GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &compactions);
+  return flushes + compactions > 0;
+}
+
+bool HasUnusedFiles(rocksdb::DB* db) {
+  uint64_t used_bytes = 0;
+  db->GetAggregatedIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &used_bytes);
+  const std::shared_ptr<rocksdb::SstFileManager> files = db->GetDBOptions().sst_file_manager;
+  return files->GetTotalSize() > used_bytes + files->GetTotalTrashSize();
+}
+
 }  // namespace
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewKeyChecksums() {
@@ -61,6 +78,18 @@ uint64_t OldestView(rocksdb::DB* db) {
   uint64_t sequence = 0;
   db->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &sequence);
   return sequence == 0 ? UINT64_MAX : sequence;
+}
+
+rocksdb::Status DeleteReplacedFiles(rocksdb::DB* db) {
+  // RocksDB lists the directory under its mutex, so ask only if nothing else deletes the files.
+  if (IsWritingFiles(db) || !HasUnusedFiles(db)) return rocksdb::Status::OK();
+  // RocksDB counts these calls, so a checkpoint in progress keeps its files.
+  if (rocksdb::Status status = db->DisableFileDeletions(); !status.ok()) return status;
+#if ROCKSDB_MAJOR >= 9
+  return db->EnableFileDeletions();
+#else
+  return db->EnableFileDeletions(/*force=*/false);
+#endif
 }
 
 FamilyFiles::FamilyFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family)

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// rocks_tidy.h: finds files of one family that should be rewritten, although RocksDB would leave
-// them as they are. It compacts only when more is written, and never merges files that do not
-// overlap.
+// rocks_tidy.h: finds files that should be rewritten or deleted, although RocksDB would leave them
+// as they are. It compacts only when more is written, and never merges files that do not overlap.
 
 #pragma once
 
@@ -37,6 +36,10 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewKeyChecksums();
 
 // The sequence number of the oldest view. UINT64_MAX if there is none.
 uint64_t OldestView(rocksdb::DB* db);
+
+// Deletes the files that a compaction has replaced while a point read used them. RocksDB would keep
+// them until its next flush or compaction, which a store without writes never has.
+rocksdb::Status DeleteReplacedFiles(rocksdb::DB* db);
 
 class FamilyFiles {
  public:

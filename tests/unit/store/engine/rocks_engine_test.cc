@@ -6,12 +6,15 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <latch>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "gtest/gtest.h"
 #include "store/format/keys.h"
+#include "tests/unit/store/file_damage.h"
 
 namespace store {
 namespace {
@@ -65,6 +68,37 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
   }
   // RocksDB compacts on its own thread. The test times out if anything is left.
   while (engine->EstimateBytes(Family::kDatum, "", "") > 0) std::this_thread::yield();
+}
+
+// Some reads begin before the compaction ends, and end after it.
+void CompactDuringReads(Engine* engine, Family family, std::string_view key) {
+  constexpr int kReaders = 4;
+  std::latch reading(kReaders);
+  std::vector<std::jthread> readers(kReaders);
+  for (std::jthread& reader : readers) {
+    reader = std::jthread([&](const std::stop_token& stop) {
+      reading.count_down();
+      while (!stop.stop_requested()) EXPECT_NE(ValueOf(*engine, family, key), "(none)");
+    });
+  }
+  reading.wait();
+  engine->Compact(family, UINT64_MAX);
+}
+
+TEST(RocksEngineTest, ReplacedFilesLeaveTheDiskAlthoughAReadOutlivedTheirCompaction) {
+  const std::string directory = Directory("outlived");
+  const auto tables = [&] { return FilesNamed(directory, ".sst").size(); };
+  for (int round = 0; round < 20; ++round) {
+    const std::unique_ptr<Engine> engine = Open(directory).value();
+    Put(engine.get(), Family::kDatum, "a", std::to_string(round));
+    CompactDuringReads(engine.get(), Family::kDatum, "a");
+    // RocksDB deletes on its own thread.
+    for (int steps = 0; engine->TidyStep(/*room_bytes=*/0) || tables() > 1; ++steps) {
+      ASSERT_LT(steps, 500'000) << tables() << " files are left in round " << round;
+      std::this_thread::yield();
+    }
+    EXPECT_EQ(ValueOf(*engine, Family::kDatum, "a"), std::to_string(round));
+  }
 }
 
 TEST(RocksEngineTest, TheFamiliesOfFormat3ExistOnlyAfterTheirFirstWrite) {
