@@ -3,6 +3,7 @@
 #include "store/engine/rocks_engine.h"
 #include "store/engine/rocks_checksum.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -87,12 +88,15 @@ void CompactDuringReads(Engine* engine, Family family, std::string_view key) {
 
 TEST(RocksEngineTest, ReplacedFilesLeaveTheDiskAlthoughAReadOutlivedTheirCompaction) {
   const std::string directory = Directory("outlived");
-  const auto tables = [&] { return FilesNamed(directory, ".sst").size(); };
+  const auto is_table = [](const std::string& path) { return !path.ends_with(".trash"); };
+  const auto tables = [&] {
+    return std::ranges::count_if(FilesNamed(directory, ".sst"), is_table);
+  };
   for (int round = 0; round < 20; ++round) {
     const std::unique_ptr<Engine> engine = Open(directory).value();
     Put(engine.get(), Family::kDatum, "a", std::to_string(round));
     CompactDuringReads(engine.get(), Family::kDatum, "a");
-    // RocksDB deletes on its own thread.
+    // The compaction's thread may still be deleting files.
     for (int steps = 0; engine->TidyStep(/*room_bytes=*/0) || tables() > 1; ++steps) {
       ASSERT_LT(steps, 500'000) << tables() << " files are left in round " << round;
       std::this_thread::yield();
