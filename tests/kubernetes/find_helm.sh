@@ -13,10 +13,12 @@ mkdir -p "$tools"
   [ ! -f "$tools/complete" ] || exit 0
   python3 -m pip install --quiet --upgrade --target "$PYTHONPATH" py-rattler==0.30.0 PyYAML==6.0.3
   python3 - "kubernetes-helm==$version" "$tools" <<'END'
-import asyncio, sys, rattler
+import asyncio, os, sys, rattler
 system = rattler.VirtualPackage.detect()
 packages = asyncio.run(rattler.solve(["conda-forge"], [sys.argv[1]], virtual_packages=system))
 asyncio.run(rattler.install(packages, f"{sys.argv[2]}/helm", show_progress=False))
+# Python's shutdown can crash a thread of the library (PyO3/pyo3-async-runtimes#40).
+os._exit(0)
 END
   touch "$tools/complete"
 ) 9>"$tools/lock"
