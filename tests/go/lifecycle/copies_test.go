@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,13 +63,17 @@ func TestAMemberTakesNoWritesThatItsNextStartWouldMiss(t *testing.T) {
 	s.start(0)
 	s.has("second")
 	s.put("third")
-	tables := len(s.files("p0.datum/state-*/*.sst"))
 	s.run("rm", s.files("p0.datum/log/*.log")...)
 	must.Happen(t, "no readiness", func() bool { return !s.passes(0, "/readyz") })
 	if s.takesWrites(0) {
 		t.Error("a write without a log")
 	}
-	must.Happen(t, "a flush", func() bool { return len(s.files("p0.datum/state-*/*.sst")) != tables })
+	must.Happen(t, "a table with the last write", func() bool {
+		return slices.ContainsFunc(s.files("p0.datum/state-*/*.sst"), func(path string) bool {
+			table, err := os.ReadFile(path)
+			return err == nil && strings.Contains(string(table), "third")
+		})
+	})
 	s.ctl("snapshot", "save", "rescued.db")
 	s.restore("a", s.home+"/rescued.db")
 	s.has("third")
