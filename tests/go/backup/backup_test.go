@@ -519,9 +519,11 @@ func sameNow(t *testing.T, ours, theirs *clientv3.Client) {
 func TestALostQuorumIsRestoredFromTheLastMember(t *testing.T) {
 	datumctl, server := variable(t, "DATUMCTL"), variable(t, launcher.ServerVariable)
 	lost := start(t, launcher.Options{Members: 3, Binary: server})
-	client := connect(t, lost)
-	fill(t, client, "k/", 200)
-	want := page(t, client, "\x00", 0)
+	fill(t, connect(t, lost), "k/", 200)
+	// The other two members are a quorum. The survivor has their last write only after this read.
+	survivor := must.Return[*clientv3.Client](t)(lost.Member(0).Connect())
+	defer survivor.Close()
+	want := page(t, survivor, "\x00", 0)
 	for _, member := range lost.Members[1:] {
 		if err := member.Kill9(); err != nil {
 			t.Fatal(err)
@@ -536,7 +538,8 @@ func TestALostQuorumIsRestoredFromTheLastMember(t *testing.T) {
 	restored := start(t, launcher.Options{Members: 3, Binary: server,
 		Prepare: restoredBy(datumctl, file)})
 	got := page(t, connect(t, restored), "\x00", 0)
-	if len(got.Kvs) != len(want.Kvs) || len(want.Kvs) == 0 {
-		t.Errorf("%d keys, want %d", len(got.Kvs), len(want.Kvs))
+	if len(want.Kvs) == 0 || fmt.Sprint(got.Kvs) != fmt.Sprint(want.Kvs) {
+		t.Errorf("the %d keys of revision %d differ from the %d of revision %d",
+			len(got.Kvs), got.Header.Revision, len(want.Kvs), want.Header.Revision)
 	}
 }
