@@ -125,9 +125,9 @@ record-release_usage() {
 usage: tools/dev record-release COMMIT
 
   Builds and runs COMMIT, and writes what //tests/upgrade:all checks in all later builds:
-  tests/go/olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
-  tests/go/surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
-  tests/go/surface/testdata/COMMIT/      what datumctl, the libraries and the chart do (from 0.2 on)
+  tests/go/upgrade/olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
+  tests/go/upgrade/surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
+  tests/go/upgrade/surface/testdata/COMMIT/      what datumctl, the libraries and the chart do (from 0.2 on)
   A commit from before the first release gets no such list. Needs user namespaces, or root.
 END
 }
@@ -142,14 +142,14 @@ run_record-release() {
   # shellcheck source=tests/go/find_go.sh
   source tests/go/find_go.sh
   cd tests/go || exit
-  go run ./cmd/record_release data "$directory" "olddata/testdata/${commit:0:7}"
+  go run ./cmd/record_release data "$directory" "upgrade/olddata/testdata/${commit:0:7}"
   if is_released "$commit"; then
-    go run ./cmd/record_release surface "$directory" "surface/testdata/${commit:0:7}.txt"
+    go run ./cmd/record_release surface "$directory" "upgrade/surface/testdata/${commit:0:7}.txt"
   fi
   if [ -d "$directory/source/packaging/chart" ]; then
     # shellcheck source=tests/kubernetes/find_helm.sh
     source ../kubernetes/find_helm.sh
-    go run ./cmd/record_release behaviour "$directory" "surface/testdata/${commit:0:7}"
+    go run ./cmd/record_release behaviour "$directory" "upgrade/surface/testdata/${commit:0:7}"
   fi
 }
 
@@ -171,7 +171,7 @@ run_mixed() {
   built=$(bazel_bin)
   DATUM_OTHER_SERVER=$(readlink -f "$1") DATUM_OTHER_DATUMCTL=$(readlink -f "$2") \
     DATUM_SERVER=$built/server/server DATUMCTL=$built/client/ctl/datumctl \
-    go_test mixed --timeout=30m
+    go_test upgrade/mixed --timeout=30m
 }
 
 # --- release-check --------------------------------------------------------------------------

@@ -23,7 +23,6 @@ class Target:
     srcs: list[str]
     hdrs: list[str]
     deps: list[str]
-    manual: bool
 
 
 def full_label(package: str, label: str) -> str:
@@ -49,12 +48,12 @@ def targets_of(package: str, text: str, paths: Sequence[str]) -> list[Target]:
             srcs, hdrs = ([f"{package}/{name}" for name in given.get(key, [])]
                           for key in ("srcs", "hdrs"))
             deps = [full_label(package, label) for label in given.get("deps", [])]
-            targets.append(Target(rule, f"//{package}:{given.get('name')}", srcs, hdrs, deps,
-                                  manual="manual" in given.get("tags", [])))
+            targets.append(Target(rule, f"//{package}:{given.get('name')}", srcs, hdrs, deps))
         return record
 
     called = set(re.findall(r"(\w+)\(", text)) - set(dir(builtins))
-    constants = dict.fromkeys(re.findall(r'"([A-Z_]+)"', text), ())  # those that are loaded
+    loaded = re.findall(r'"([A-Z_]+)"', text)
+    constants: dict[str, list[str]] = {name: [] for name in loaded}
     functions = {rule: recorder(rule) for rule in called}
     exec(text, {**constants, **functions, "glob": glob})  # noqa: S102
     return targets
@@ -76,12 +75,12 @@ def check_includes(path: str, text: str, target: Target,
 def check_file(path: str, text: str, targets: Sequence[Target],
                owners: dict[str, Target]) -> Iterator[Finding]:
     homes = [target for target in targets if path in target.srcs + target.hdrs]
-    rules = {target.rule for target in homes if not target.manual}
+    rules = {target.rule for target in homes}
     if not homes:
         yield path, 1, "build", "name it in a target, or delete it"
     elif re.search(r"^\s*(TYPED_)?TEST(_[FP])?\(", text, re.MULTILINE) and not (
             rules & {"cc_test", "unit_test"}):
-        yield path, 1, "build", "`bazel test //...` runs none of its tests; name it *_test.cc"
+        yield path, 1, "build", "no target runs its tests; name it *_test.cc"
     elif (path.endswith(".cc") and "base::Planted(" in text and "planted_library" not in rules
           and not path.endswith("_test.cc")):
         yield path, 1, "build", "add it to the planted_library of its folder"

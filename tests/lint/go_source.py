@@ -2,6 +2,7 @@
 """Finds the tests in Go source. It reads the text, so it also finds tests that go leaves out."""
 
 import re
+from pathlib import Path
 
 COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])+'""", re.DOTALL)
@@ -16,6 +17,17 @@ def code_of(text: str) -> str:
 
 def tests_in(text: str) -> list[str]:
     return TEST.findall(code_of(text))
+
+
+def chosen_tests(package: Path, parts: list[str], without: list[str]) -> list[str]:
+    """A part is a file of the package, or the name of a test. No parts stand for all files."""
+    def tests_of(some: list[str]) -> list[str]:
+        return [test for part in some for test in
+                (tests_in((package / part).read_text()) if part.endswith(".go") else [part])]
+
+    files = sorted(file.name for file in package.glob("*_test.go"))
+    left_out = tests_of(without)
+    return [test for test in tests_of(parts or files) if test not in left_out]
 
 
 def lost_tests_in(text: str, package: list[str]) -> list[str]:

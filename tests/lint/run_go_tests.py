@@ -49,7 +49,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", help="made by `go test -c`")
     parser.add_argument("package", type=Path, help="the folder with the source")
-    parser.add_argument("files", nargs="*", help="run the tests of these files (default: all)")
+    parser.add_argument("files", nargs="*", help="run these files or tests (default: all)")
+    parser.add_argument("--without", action="append", default=[], help="a file or a test")
     parser.add_argument("--run", help="run the tests that match this pattern instead")
     parser.add_argument("--parallel", default="2")
     parser.add_argument("--timeout", default="10m")
@@ -60,9 +61,8 @@ def main() -> int:
             parser.error("write each alternative of --run in full, so that it can be checked")
         alternatives = options.run.split("|")
     else:
-        files = [options.package / name for name in options.files]
-        alternatives = [f"^{test}$" for file in files or sorted(options.package.glob("*_test.go"))
-                        for test in go_source.tests_in(file.read_text())]
+        alternatives = [f"^{test}$" for test in
+                        go_source.chosen_tests(options.package, options.files, options.without)]
     if not alternatives:
         print("FAIL: there is no test to run")
         return 1

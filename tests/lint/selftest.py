@@ -71,7 +71,6 @@ PLANTED_IN_TREE = [
     ("build", "low/a.cc", ""),
     ("build", "mid/deep/a.cc", ""),
     ("build", "mid/a_tests.cc", "  TEST_F(A, B) {}"),
-    ("build", "mid/BUILD.bazel", TREE["mid/BUILD.bazel"][:-1] + ', tags = ["manual"])'),
     ("build", "mid/a_test.sh", ""),
     ("build", "mid/a.cc", 'bool wrong = base::Planted("a");'),
 ]

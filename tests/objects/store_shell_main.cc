@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// store_shell URL [instance]: lets tests/go/objects call an ObjectStore. It reads one call from
-// each line, and answers with one line: "OK" and the result, or the error.
+// store_shell URL [instance]: lets tests/go/archive/objects call an ObjectStore. It reads one call
+// from each line, and answers with one line: "OK" and the result, or the error.
 
 #include <cstdint>
 #include <fstream>

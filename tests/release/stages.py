@@ -54,12 +54,12 @@ STAGES = [
           "tools/dev sim --slow --seeds 10000", ("tests/simulation/",)),
     Stage("soak", "the soak for 20 minutes", "tools/dev soak", uses_go=True),
     Stage("upgrade", "a rolling upgrade from each release, and back",
-          'for release in tests/go/surface/testdata/*.txt; do\n'
+          'for release in tests/go/upgrade/surface/testdata/*.txt; do\n'
           'tools/dev upgrade --from "$(basename "$release" .txt)"; done',
           ("tests/go/upgrade/", "tests/go/lease/"), uses_go=True),
     Stage("minio", "the manual's drill on MinIO, also with Object Lock",
           'tests/release/minio.sh "$WORK/minio"',
-          ("tests/release/minio.sh", "tests/go/drill/", "docs/operations/standby.md"),
+          ("tests/release/minio.sh", "tests/go/archive/drill/", "docs/operations/standby.md"),
           uses_go=True),
     Stage("keycloak", "single sign-on at a real Keycloak",
           'tests/release/keycloak.sh "$WORK/keycloak"',
@@ -83,7 +83,7 @@ STAGES = [
     Stage("bazel-7", "Bazel 7 builds and runs the server",
           'tests/release/bazel_7.sh "$WORK/bazel-7"', ("tests/",)),
     Stage("arm64", "an arm64 server under qemu in a mixed cluster",
-          'tests/release/arm64.sh "$WORK/arm64"', ("tests/release/arm64.sh", "tests/go/mixed/"),
+          'tests/release/arm64.sh "$WORK/arm64"', ("tests/release/arm64.sh", "tests/go/upgrade/mixed/"),
           uses_go=True),
     Stage("fresh-run", "a new Debian 13: the README's first command", f"{DEBIAN_13} build",
           ("tests/release/debian_13.sh",)),
@@ -92,5 +92,5 @@ STAGES = [
     Stage("fresh-deb", "there, the .deb and the tar file install and serve", f"{DEBIAN_13} package",
           needs="fresh-run"),
     Stage("mixed", "that server in a cluster with this system's", f"{DEBIAN_13} mixed",
-          ("tests/go/mixed/",), uses_go=True, needs="fresh-deb"),
+          ("tests/go/upgrade/mixed/",), uses_go=True, needs="fresh-deb"),
 ]

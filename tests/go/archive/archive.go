@@ -15,7 +15,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // Archive is a URL, and what programs need to use it.

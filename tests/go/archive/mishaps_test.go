@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"datum.dev/tests/calendar"
+	"datum.dev/tests/environment/calendar"
+	"datum.dev/tests/environment/s3"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/s3"
 )
 
 const day = 24 * time.Hour

@@ -16,7 +16,7 @@ import (
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // story is a cluster with random changes and faults, and the moments that it has gone through.

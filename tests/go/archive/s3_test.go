@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/environment/s3"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/s3"
 )
 
 // S3 lists this many objects at a time, and Datum uploads parts of this size.

@@ -9,7 +9,7 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // With less, a busy machine causes elections.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// Package configuration tests the everyday jobs on real members: files, history, rollback, policies.
 package configuration
 
 import (
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"datum.dev/tests/configuration/rig"
 	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -24,17 +26,9 @@ func pieces(random *rand.Rand, most int, from ...string) (text string) {
 	return text
 }
 
-func randomBytes(random *rand.Rand, size int) string {
-	content := make([]byte, size)
-	for i := range content {
-		content[i] = byte(random.Uint32())
-	}
-	return string(content)
-}
-
 func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
+	r := rig.New(t, 1)
 	random := rand.New(rand.NewPCG(1, 1))
 	name := func() string { return pieces(random, 2, "a", " ", "\n", "-", ".", "é", "\xff", "*", "\\", "中") }
 	for round := range 15 {
@@ -44,17 +38,17 @@ func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
 			for range random.IntN(3) {
 				path = name() + "d/" + path
 			}
-			files[path] = pieces(random, 3, "\ufeff", "a\r\n", "\x00", "\n", randomBytes(random, 2000))
+			files[path] = pieces(random, 3, "\ufeff", "a\r\n", "\x00", "\n", rig.RandomBytes(random, 2000))
 		}
-		source, target := folder(t, files), t.TempDir()
-		r.ctl("apply", source, "--prefix=/p", "--prune")
-		r.ctl("export", target, "--prefix=/p")
-		stored, revision := r.state("/p/")
-		if !maps.Equal(stored, files) || !maps.Equal(filesIn(t, target), files) {
+		source, target := rig.Folder(t, files), t.TempDir()
+		r.Ctl("apply", source, "--prefix=/p", "--prune")
+		r.Ctl("export", target, "--prefix=/p")
+		stored, revision := r.State("/p/")
+		if !maps.Equal(stored, files) || !maps.Equal(rig.FilesIn(t, target), files) {
 			t.Fatalf("round %d: the files differ", round)
 		}
-		r.ctl("apply", target, "--prefix=/p/", "--prune")
-		if r.revision() != revision || r.ctl("diff", source, "--prefix=/p", "--exit-code") != "" {
+		r.Ctl("apply", target, "--prefix=/p/", "--prune")
+		if r.Revision() != revision || r.Ctl("diff", source, "--prefix=/p", "--exit-code") != "" {
 			t.Fatalf("round %d: unchanged files count as changed", round)
 		}
 	}
@@ -62,7 +56,7 @@ func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
 
 func TestPatchTurnsOneExportIntoTheOther(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
+	r := rig.New(t, 1)
 	random := rand.New(rand.NewPCG(2, 2))
 	texts := func() map[string]string {
 		files := map[string]string{}
@@ -72,88 +66,79 @@ func TestPatchTurnsOneExportIntoTheOther(t *testing.T) {
 		return files
 	}
 	before, after := texts(), texts()
-	root := folder(t, before)
-	r.ctl("apply", root, "--prefix=/p")
+	root := rig.Folder(t, before)
+	r.Ctl("apply", root, "--prefix=/p")
 	patch := exec.Command("patch", "-p1", "--binary", "--fuzz=0", "-d", root)
-	patch.Stdin = strings.NewReader(r.ctl("diff", folder(t, after), "--prefix=/p"))
-	if output, err := patch.CombinedOutput(); err != nil || !maps.Equal(filesIn(t, root), after) {
+	patch.Stdin = strings.NewReader(r.Ctl("diff", rig.Folder(t, after), "--prefix=/p"))
+	if output, err := patch.CombinedOutput(); err != nil || !maps.Equal(rig.FilesIn(t, root), after) {
 		t.Fatalf("%v: %s", err, output)
 	}
 }
 
-func manyFiles(count, size int) map[string]string {
-	random := rand.New(rand.NewPCG(3, 3))
-	files := map[string]string{}
-	for i := range count {
-		files[fmt.Sprintf("service-%d/%d.conf", i/100, i)] = randomBytes(random, size)
-	}
-	return files
-}
-
 func TestALargeApplyIsOneRevisionAndALargerOneIsRefused(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 3)
-	watch := r.client.Watch(t.Context(), "/p/", clientv3.WithPrefix(), clientv3.WithRev(2))
-	r.ctl("apply", folder(t, manyFiles(10_000, 1700)), "--prefix=/p")
-	if response := <-watch; len(response.Events) != 10_000 || r.revision() != 2 {
+	r := rig.New(t, 3)
+	watch := r.Client.Watch(t.Context(), "/p/", clientv3.WithPrefix(), clientv3.WithRev(2))
+	r.Ctl("apply", rig.Folder(t, rig.ManyFiles(10_000, 1700)), "--prefix=/p")
+	if response := <-watch; len(response.Events) != 10_000 || r.Revision() != 2 {
 		t.Fatalf("%d events, %v", len(response.Events), response.Err())
 	}
-	r.ctl("del", "--prefix", "/p/")
-	r.has(r.ctl("rollback", "/p/", "--to=2"), "10000 to create", "Written as revision 4")
-	r.refused("at most 50000 keys and 20971520 bytes", "apply", folder(t, manyFiles(21, 1<<20)), "--prefix=/q")
-	r.refused("--max-request-bytes", "apply", folder(t, manyFiles(1, 2<<20)), "--prefix=/q")
-	if r.revision() != 4 {
+	r.Ctl("del", "--prefix", "/p/")
+	r.Has(r.Ctl("rollback", "/p/", "--to=2"), "10000 to create", "Written as revision 4")
+	r.Refused("at most 50000 keys and 20971520 bytes", "apply", rig.Folder(t, rig.ManyFiles(21, 1<<20)), "--prefix=/q")
+	r.Refused("--max-request-bytes", "apply", rig.Folder(t, rig.ManyFiles(1, 2<<20)), "--prefix=/q")
+	if r.Revision() != 4 {
 		t.Fatal("a refused apply has written")
 	}
 }
 
 func TestApplyRefusesBadFoldersAndLeavesOtherKeys(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	broken := folder(t, map[string]string{"a.json": "{\n,}", "b.yaml": "a: b\n c: d", ".git/config": ""})
-	r.refused("a.json:2:", "apply", broken, "--prefix=/p")
-	r.refused("b.yaml:2:", "apply", broken, "--prefix=/p")
-	r.refused("has no files", "apply", t.TempDir(), "--prefix=/p", "--prune")
-	r.refused("prefix is empty", "apply", broken, "--prefix", "", "--prune")
-	r.refused("prefix is empty", "rollback", "", "--to=1")
-	mounted := folder(t, map[string]string{"..2026_01_01/a": ""})
+	r := rig.New(t, 1)
+	broken := rig.Folder(t, map[string]string{"a.json": "{\n,}", "b.yaml": "a: b\n c: d", ".git/config": ""})
+	r.Refused("a.json:2:", "apply", broken, "--prefix=/p")
+	r.Refused("b.yaml:2:", "apply", broken, "--prefix=/p")
+	r.Refused("has no files", "apply", t.TempDir(), "--prefix=/p", "--prune")
+	r.Refused("prefix is empty", "apply", broken, "--prefix", "", "--prune")
+	r.Refused("prefix is empty", "rollback", "", "--to=1")
+	mounted := rig.Folder(t, map[string]string{"..2026_01_01/a": ""})
 	must.Succeed(t, errors.Join(os.Symlink("..2026_01_01", mounted+"/..data"), os.Symlink("..data/a", mounted+"/a")))
-	r.has(r.ctl("apply", mounted, "--prefix=/p", "--dry-run"), "create /p/a\nPlan: 1 to create")
+	r.Has(r.Ctl("apply", mounted, "--prefix=/p", "--dry-run"), "create /p/a\nPlan: 1 to create")
 	linked := t.TempDir()
 	must.Succeed(t, os.Symlink(filepath.Join(broken, "a.json"), filepath.Join(linked, "link")))
-	r.refused("out of the folder", "apply", linked, "--prefix=/p")
-	r.has(r.ctl("apply", broken, "--prefix=/p", "--no-check", "--dry-run"), "2 to create", "Nothing was written")
+	r.Refused("out of the folder", "apply", linked, "--prefix=/p")
+	r.Has(r.Ctl("apply", broken, "--prefix=/p", "--no-check", "--dry-run"), "2 to create", "Nothing was written")
 	for _, key := range []string{"/pp", "/p//odd", "/p/old"} {
-		r.ctl("put", key, "v")
+		r.Ctl("put", key, "v")
 	}
-	r.has(r.ctl("apply", broken, "--prefix=/p", "--no-check", "--prune"), "delete /p/old", "skip /p//odd")
-	if stored, revision := r.state("/p"); len(stored) != 4 || revision != 5 {
+	r.Has(r.Ctl("apply", broken, "--prefix=/p", "--no-check", "--prune"), "delete /p/old", "skip /p//odd")
+	if stored, revision := r.State("/p"); len(stored) != 4 || revision != 5 {
 		t.Fatalf("%q at revision %d", stored, revision)
 	}
 }
 
 func TestExportWritesNothingOutsideItsFolder(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	around := folder(t, map[string]string{"outside/kept": "kept", "target/other": "other"})
+	r := rig.New(t, 1)
+	around := rig.Folder(t, map[string]string{"outside/kept": "kept", "target/other": "other"})
 	target := filepath.Join(around, "target")
 	must.Succeed(t, os.Symlink("../outside", filepath.Join(target, "folder-link")))
 	must.Succeed(t, os.Symlink("../outside/kept", filepath.Join(target, "file-link")))
 	unfit := []string{"", "../up", "/absolute", "a/b", "folder-link/x", ".git/hooks/x", "z\x00", strings.Repeat("n", 256)}
 	for _, name := range append(unfit, "a", "file-link") {
-		_, err := r.client.Put(t.Context(), "/p/"+name, "new")
+		_, err := r.Client.Put(t.Context(), "/p/"+name, "new")
 		must.Succeed(t, err)
 	}
-	output, err := r.command("export", target, "--prefix=/p").CombinedOutput()
+	output, err := r.Command("export", target, "--prefix=/p").CombinedOutput()
 	if err == nil || strings.Count(string(output), "Not exported") != len(unfit) {
 		t.Fatalf("%v: %s", err, output)
 	}
 	must.Succeed(t, os.Remove(filepath.Join(target, "folder-link")))
 	want := map[string]string{"outside/kept": "kept", "target/other": "other", "target/a": "new", "target/file-link": "new"}
-	if got := filesIn(t, around); !maps.Equal(got, want) {
+	if got := rig.FilesIn(t, around); !maps.Equal(got, want) {
 		t.Fatalf("%q", got)
 	}
-	r.has(r.ctl("apply", target, "--prefix=/p", "--prune"), "skip /p/a/b", "skip /p/../up")
+	r.Has(r.Ctl("apply", target, "--prefix=/p", "--prune"), "skip /p/a/b", "skip /p/../up")
 }
 
 func TestTheShellCompletesCommandsAndFlags(t *testing.T) {

@@ -8,38 +8,40 @@ import (
 	"path"
 	"strings"
 	"testing"
+
+	"datum.dev/tests/configuration/rig"
 )
 
 func TestLsListsOneFolderAcrossPages(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	many := files{}
+	r := rig.New(t, 1)
+	many := rig.Files{}
 	for i := range 1100 {
 		many[fmt.Sprint(i)] = "v"
 	}
-	r.ctl("apply", folder(t, many), "--prefix=/shop/many/")
-	r.write("/shop/a", "1", "/shop/a/b", "2", "/shop/z\n", "3", "/shop-eu/a", "4", "plain", "5")
+	r.Ctl("apply", rig.Folder(t, many), "--prefix=/shop/many/")
+	r.Write("/shop/a", "1", "/shop/a/b", "2", "/shop/z\n", "3", "/shop-eu/a", "4", "plain", "5")
 	for line, want := range map[string]string{
 		"ls":               "/shop-eu/\n/shop/\nplain",
 		"ls /shop":         "/shop/a\n/shop/a/\n/shop/many/\n/shop/z\\n",
 		"ls /shop/a":       "/shop/a\n/shop/a/b",
 		"ls plain -w json": `["cGxhaW4="]`,
 	} {
-		if got := strings.TrimSpace(r.ctl(strings.Fields(line)...)); got != want {
+		if got := strings.TrimSpace(r.Ctl(strings.Fields(line)...)); got != want {
 			t.Errorf("%s: %q", line, got)
 		}
 	}
-	if count := len(strings.Fields(r.ctl("ls", "-r", "/shop/"))); count != 1103 {
+	if count := len(strings.Fields(r.Ctl("ls", "-r", "/shop/"))); count != 1103 {
 		t.Errorf("ls -r lists %d keys", count)
 	}
-	r.has(r.says(1, "ls", "shop", "--strict"), `some have "/shop/"`)
+	r.Has(r.Says(1, "ls", "shop", "--strict"), `some have "/shop/"`)
 }
 
 func TestEditLosesNeitherTheTextNorAnotherWrite(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1)
-	r.write("/a.json", "1")
-	other := strings.Join(r.command("put", "/a.json", "3").Args, " ")
+	r := rig.New(t, 1)
+	r.Write("/a.json", "1")
+	other := strings.Join(r.Command("put", "/a.json", "3").Args, " ")
 	for _, each := range []struct{ editor, says, value, kept string }{
 		{"true", "Nothing was written", "1", ""},
 		{"false", "exited with 1", "1", ""},
@@ -49,14 +51,14 @@ func TestEditLosesNeitherTheTextNorAnotherWrite(t *testing.T) {
 		{other + "; echo 4 >", "keys have changed", "3", "4\n"},
 	} {
 		temporary := t.TempDir()
-		command := r.command("edit", "/a.json")
+		command := r.Command("edit", "/a.json")
 		command.Env = append(os.Environ(), "VISUAL="+each.editor, "TMPDIR="+temporary)
 		output, _ := command.CombinedOutput()
-		r.has(string(output), each.says)
-		r.holds("", files{"/a.json": each.value})
+		r.Has(string(output), each.says)
+		r.Holds("", rig.Files{"/a.json": each.value})
 		kept := ""
-		for name, text := range filesIn(t, temporary) {
-			r.has(string(output), path.Dir(name))
+		for name, text := range rig.FilesIn(t, temporary) {
+			r.Has(string(output), path.Dir(name))
 			kept += text
 		}
 		if kept != each.kept {

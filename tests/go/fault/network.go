@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"datum.dev/tests/environment/slow"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/slow"
 )
 
 // All names that this process creates begin with this prefix and its pid. So a later run can remove

@@ -4,7 +4,6 @@ package fault
 
 import (
 	"errors"
-	"os"
 	"testing"
 
 	"datum.dev/tests/launcher"
@@ -21,7 +20,7 @@ func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
 	}
 	// Members that never sync lose their identities too, and then never form a cluster again.
 	lie := func() error { return shim.Order("sync-lies") }
-	err = LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 1, Seed: 1,
+	err = LosePower(PowerOptions{Binary: launcher.ServerBinary(), Rounds: 1, Seed: 1,
 		Environment: shim.Environment(), Started: lie, Print: t.Logf})
 	if !errors.Is(err, ErrLost) {
 		t.Fatalf("not found: %v", err)
@@ -31,7 +30,7 @@ func TestAServerThatDoesNotSyncLosesWritesInAPowerCut(t *testing.T) {
 
 func TestPowerCuts(t *testing.T) {
 	must.BeRoot(t, "it mounts disks")
-	err := LosePower(PowerOptions{Binary: os.Getenv(launcher.ServerVariable), Rounds: 2, Seed: 2,
+	err := LosePower(PowerOptions{Binary: launcher.ServerBinary(), Rounds: 2, Seed: 2,
 		Print: t.Logf})
 	if err != nil {
 		t.Fatal(err)

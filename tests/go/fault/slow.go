@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"datum.dev/tests/slow"
+	"datum.dev/tests/environment/slow"
 )
 
 // Only Cause knows these. The rig needs Options.SlowDisks, and a local one also Options.SlowLinks.

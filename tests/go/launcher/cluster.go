@@ -5,6 +5,7 @@
 package launcher
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -18,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"datum.dev/tests/slow"
+	"datum.dev/tests/environment/slow"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -99,10 +100,10 @@ func ForTest(t testing.TB, n int, extraFlags ...string) *Cluster {
 	return ForTestWith(t, Options{Members: n, Flags: extraFlags})
 }
 
-// ForTestWith is ForTest with more options. It sets Binary.
+// ForTestWith is ForTest with more options. Binary may be empty.
 func ForTestWith(t testing.TB, options Options) *Cluster {
 	t.Helper()
-	options.Binary = os.Getenv(ServerVariable)
+	options.Binary = cmp.Or(options.Binary, ServerBinary())
 	if options.Binary == "" {
 		t.Fatalf("%s is not set: it must name the server's binary", ServerVariable)
 	}
@@ -110,14 +111,7 @@ func ForTestWith(t testing.TB, options Options) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			for _, member := range cluster.Members {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(60))
-			}
-		}
-		cluster.Close()
-	})
+	cluster.EndWith(t)
 	return cluster
 }
 

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"datum.dev/tests/slow"
+	"datum.dev/tests/environment/slow"
 )
 
 const readyLine = "ready to serve client requests"

@@ -17,6 +17,13 @@ import (
 // Patience limits each wait. It is long, because the machine may be busy.
 const Patience = 2 * time.Minute
 
+// Context ends after Patience, or with the test. A shorter limit would fail on a busy machine.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // Succeed ends the test if there is an error.
 func Succeed(t testing.TB, err error) {
 	t.Helper()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
@@ -78,10 +78,8 @@ func TestAFullBeatWithoutAClusterKeepsAnInstanceDisabled(t *testing.T) {
 }
 
 func administer(t *testing.T, client *clientv3.Client, arguments ...string) {
-	arguments = append(arguments, "--endpoints="+client.Endpoints()[0], "--command-timeout=1m", "--dial-timeout=20s")
-	if said, err := exec.Command(os.Getenv("DATUMCTL"), arguments...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
+	t.Helper()
+	launcher.Datumctl{Endpoints: client.Endpoints()[:1]}.Output(t, arguments...)
 }
 
 func setLimit(t *testing.T, client *clientv3.Client, flag string) {

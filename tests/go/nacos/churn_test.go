@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -54,11 +52,7 @@ func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 				must.Succeed(t, c.turn(connection, i))
 			}
 			for _, key := range others {
-				rollback := exec.Command(os.Getenv("DATUMCTL"), "--endpoints="+client.Endpoints()[0], "--command-timeout=1m",
-					"rollback", key, fmt.Sprint("--to=", good), "--yes")
-				if output, err := rollback.CombinedOutput(); err != nil {
-					t.Fatalf("%s: %s", key, output)
-				}
+				launcher.Datumctl{Endpoints: client.Endpoints()[:1]}.Output(t, "rollback", key, fmt.Sprint("--to=", good), "--yes")
 				var values string
 				for events := client.Watch(patient(t), key, clientv3.WithRev(good+1)); values != "badgood"; {
 					response, isOpen := <-events

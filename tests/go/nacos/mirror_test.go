@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,7 +23,7 @@ import (
 )
 
 func startMirror(t *testing.T, source, datum string) *launcher.Member {
-	mirror := launcher.Program("mirror", os.Getenv("DATUMCTL"), t.TempDir(),
+	mirror := launcher.Program("mirror", launcher.DatumctlBinary(), t.TempDir(),
 		[]string{"nacos", "mirror", "http://" + source, "--datum=http://" + datum}, []string{"no_proxy=*"})
 	must.Succeed(t, mirror.Launch())
 	t.Cleanup(func() { _ = mirror.Kill9() })

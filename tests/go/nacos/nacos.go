@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -118,7 +117,7 @@ func StartInNetwork(t testing.TB, n int) (*launcher.Cluster, *fault.Network) {
 // StartWith is Start with more options. It sets Binary and Prepare.
 func StartWith(t testing.TB, options launcher.Options) *launcher.Cluster {
 	t.Helper()
-	options.Binary, options.Prepare = os.Getenv(launcher.ServerVariable), launcher.ServeNacos
+	options.Binary, options.Prepare = launcher.ServerBinary(), launcher.ServeNacos
 	if options.Binary == "" {
 		t.Fatalf("%s is not set: it must name the server's binary", launcher.ServerVariable)
 	}

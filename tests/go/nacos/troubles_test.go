@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"datum.dev/tests/calendar"
+	"datum.dev/tests/environment/calendar"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )

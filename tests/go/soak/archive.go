@@ -13,7 +13,7 @@ import (
 
 	"datum.dev/tests/archive"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // Reading the whole archive takes seconds, so not each round does it.

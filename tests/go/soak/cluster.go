@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"datum.dev/tests/archive"
+	"datum.dev/tests/environment/issuer"
 	"datum.dev/tests/fault"
-	"datum.dev/tests/issuer"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/nacos"
 )

@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"datum.dev/tests/issuer"
+	"datum.dev/tests/environment/issuer"
 	"datum.dev/tests/launcher"
 )
 

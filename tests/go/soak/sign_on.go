@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"datum.dev/tests/environment/issuer"
 	"datum.dev/tests/fault"
-	"datum.dev/tests/issuer"
 	"datum.dev/tests/launcher"
 )
 

@@ -18,7 +18,7 @@ import (
 )
 
 func optionsFor(t *testing.T) Options {
-	return Options{Server: os.Getenv(launcher.ServerVariable), Datumctl: os.Getenv("DATUMCTL"),
+	return Options{Server: launcher.ServerBinary(), Datumctl: launcher.DatumctlBinary(),
 		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: !must.IsRoot(),
 		Print: t.Logf}
 }

@@ -11,7 +11,7 @@ import (
 
 	"datum.dev/tests/archive"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 const roundsPerStandbyKill = 4

@@ -3,7 +3,6 @@
 package takeover
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -75,7 +74,7 @@ func TestAnImportBesideEtcdsFilesKeepsItsWrites(t *testing.T) {
 	must.Succeed(t, member.Stop())
 	member.UseBinary(datum())
 	shell(t, member, `"$1" snapshot restore "$DATA/member/snap/db" --skip-hash-check --name=n1 --data-dir="$DATA"`,
-		os.Getenv("DATUMCTL"))
+		launcher.DatumctlBinary())
 	// Release 0.1 has left member/ as it was, also after writes.
 	shell(t, member, `cp -a "$DATA/member" "$DATA.member"`)
 	must.Succeed(t, member.Launch())

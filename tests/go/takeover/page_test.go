@@ -34,7 +34,7 @@ func readPage(t *testing.T, cluster *launcher.Cluster) *page {
 			p.blocks[heading] = append(p.blocks[heading], found[2])
 		}
 	}
-	for name, path := range map[string]string{"datum-server": datum(), "datumctl": os.Getenv("DATUMCTL"),
+	for name, path := range map[string]string{"datum-server": datum(), "datumctl": launcher.DatumctlBinary(),
 		"etcd": stock(t, "server"), "etcdctl": stock(t, "etcdctl"), "etcdutl": stock(t, "etcdutl")} {
 		must.Succeed(t, os.Symlink(path, filepath.Join(p.tools, name)))
 	}

@@ -39,7 +39,7 @@ func etcdServer(t testing.TB) string {
 	return stock(t, "server")
 }
 
-func datum() string { return os.Getenv(launcher.ServerVariable) }
+func datum() string { return launcher.ServerBinary() }
 
 func start(t testing.TB, options launcher.Options) *launcher.Cluster {
 	t.Helper()

@@ -10,7 +10,7 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 const retainedPrefix = "retained/"

@@ -15,7 +15,7 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // How long the tests watch for something that must not happen. Members dial and send many times in

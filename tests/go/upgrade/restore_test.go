@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // restartAll does not wait for the members.

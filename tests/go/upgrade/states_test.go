@@ -9,7 +9,7 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 )

@@ -11,7 +11,7 @@ import (
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Runs the commands of tests/go/nacosclients with nacos-sdk-go, which uses gRPC.
+// Runs the commands of tests/go/nacos/clients with nacos-sdk-go, which uses gRPC.
 package main
 
 import (

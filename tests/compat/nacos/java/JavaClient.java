@@ -20,7 +20,7 @@ import java.util.Objects;
 import java.util.Properties;
 import java.util.Scanner;
 
-/** Runs the commands of tests/go/nacosclients with nacos-client 1.4, 2.x or 3.x. */
+/** Runs the commands of tests/go/nacos/clients with nacos-client 1.4, 2.x or 3.x. */
 public class JavaClient {
   private static final String GROUP = "DEFAULT_GROUP";
 

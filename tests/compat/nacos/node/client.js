@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the commands of tests/go/nacosclients with npm's nacos, which uses HTTP.
+// Runs the commands of tests/go/nacos/clients with npm's nacos, which uses HTTP.
 
 const readline = require("node:readline");
 const { NacosConfigClient, NacosNamingClient } = require("nacos");

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the commands of tests/go/nacosclients with PyPI's nacos-sdk-python, which uses gRPC."""
+"""Runs the commands of tests/go/nacos/clients with PyPI's nacos-sdk-python, which uses gRPC."""
 
 import asyncio
 import os

@@ -13,7 +13,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-/** Runs the commands of tests/go/nacosclients in a Spring application. A bean is the listener. */
+/** Runs the commands of tests/go/nacos/clients in a Spring application. A bean is the listener. */
 @Configuration
 @EnableAutoConfiguration
 public class SpringClient {

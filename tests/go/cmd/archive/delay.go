@@ -12,7 +12,7 @@ import (
 
 	"datum.dev/tests/archive"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 const pollInterval = 20 * time.Millisecond

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"datum.dev/tests/s3"
+	"datum.dev/tests/environment/s3"
 )
 
 // The prices of S3 Standard in us-east-1, in dollars for a million requests.

@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/archive"
-	"datum.dev/tests/large"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/restore/large"
 )
 
 // measureLarge moves the store of one member through the archive, first as a log and then as a

@@ -11,9 +11,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/archive"
+	"datum.dev/tests/environment/s3"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/release"
-	"datum.dev/tests/s3"
+	"datum.dev/tests/upgrade/release"
 )
 
 // site is an archive as the flags describe it, and its servers.
@@ -34,7 +34,7 @@ func serverFlags() []string {
 // withSite gives each measurement new servers, and frees their disk space afterwards.
 func withSite(ctx context.Context, members int, measure func(*site) error, flags ...string) (err error) {
 	s := &site{}
-	if s.Archive, err = archive.New(release.Build{Server: *server, Datumctl: os.Getenv("DATUMCTL")}); err != nil {
+	if s.Archive, err = archive.New(release.Build{Server: *server, Datumctl: launcher.DatumctlBinary()}); err != nil {
 		return err
 	}
 	defer s.end()

@@ -11,7 +11,7 @@ import (
 
 	"datum.dev/tests/archive"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/release"
+	"datum.dev/tests/upgrade/release"
 )
 
 // measureSwitches ends a cluster under load, and promotes its standby at once.

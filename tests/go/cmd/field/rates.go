@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datum.dev/tests/environment/slow"
 	"datum.dev/tests/must"
-	"datum.dev/tests/slow"
 )
 
 const (

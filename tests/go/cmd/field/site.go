@@ -12,9 +12,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"datum.dev/tests/environment/slow"
 	"datum.dev/tests/fault"
 	"datum.dev/tests/launcher"
-	"datum.dev/tests/slow"
 )
 
 const roundTrip = 150 * time.Millisecond

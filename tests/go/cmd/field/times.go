@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
-	"datum.dev/tests/slow"
+	"datum.dev/tests/environment/slow"
 )
 
 const (

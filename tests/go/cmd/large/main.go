@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"datum.dev/tests/large"
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/restore/large"
 )
 
 var (
@@ -145,7 +145,7 @@ func compare(ctx context.Context, valueBytes int) error {
 			return err
 		}
 	}
-	_, err := measureAll(ctx, "datum", *server, &large.Subject{Store: store, Restorer: os.Getenv("DATUMCTL"),
+	_, err := measureAll(ctx, "datum", *server, &large.Subject{Store: store, Restorer: launcher.DatumctlBinary(),
 		Flags: []string{fmt.Sprint("--memory-bytes=", *memoryBytes)}}, modes[*load], base)
 	return err
 }

@@ -17,9 +17,9 @@ import (
 	"slices"
 	"time"
 
-	"datum.dev/tests/olddata"
-	"datum.dev/tests/release"
-	"datum.dev/tests/surface"
+	"datum.dev/tests/upgrade/olddata"
+	"datum.dev/tests/upgrade/release"
+	"datum.dev/tests/upgrade/surface"
 )
 
 func main() {

@@ -13,7 +13,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"datum.dev/tests/slow"
+	"datum.dev/tests/environment/slow"
 )
 
 func check(err error) {

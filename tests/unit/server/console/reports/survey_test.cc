@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a reply tells about its member. tests/go/reports asks real members.
+// What a reply tells about its member. tests/go/console asks real members.
 
 #include "server/console/reports/survey.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// tests/go/nacosadmin has the archives that libzip would not write.
+// tests/go/nacos/admin has the archives that libzip would not write.
 
 #include "server/nacos/exports/archive.h"
 

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-package nacosclients
-
-import "testing"
-
-func TestGo(t *testing.T) { client{folder: "go", cas: true, instances: true}.test(t) }

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-package nacosclients
-
-import "testing"
-
-func TestNode(t *testing.T) { client{folder: "node"}.test(t) }
