@@ -3,8 +3,12 @@
 #include "store/engine/rocks_format.h"
 
 #include <bit>
+#include <memory>
+#include <string>
 #include <tuple>
 
+#include "rocksdb/env.h"
+#include "rocksdb/file_system.h"
 #include "rocksdb/version.h"
 
 namespace store {
@@ -15,6 +19,26 @@ static_assert(kRocksDb >= std::tuple(7, 8, 0) && kRocksDb < std::tuple(10, 0, 0)
 static_assert(kRocksDb < std::tuple(8, 1, 0) || kRocksDb >= std::tuple(8, 5, 3),
               "after a read error, a compaction of this RocksDB can lose data (docs/rocksdb.md)");
 static_assert(std::endian::native == std::endian::little, "Datum's files assume this byte order");
+
+namespace {
+
+// RocksDB writes, syncs and parses a file OPTIONS-N at each open, and again for each new family.
+// Nothing reads these files, and only an error keeps RocksDB from writing them.
+class WithoutOptionsFiles final : public rocksdb::FileSystemWrapper {
+ public:
+  WithoutOptionsFiles() : FileSystemWrapper(Default()) {}
+
+  const char* Name() const override { return "WithoutOptionsFiles"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    if (path.substr(path.rfind('/') + 1).starts_with("OPTIONS-") && path.ends_with(".dbtmp"))
+      return rocksdb::IOStatus::NotSupported("Datum needs no OPTIONS file");
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+};
+
+}  // namespace
 
 rocksdb::BlockBasedTableOptions PortableTableOptions() {
   rocksdb::BlockBasedTableOptions table;
@@ -46,7 +70,9 @@ rocksdb::DBOptions PortableDatabaseOptions() {
   database.write_dbid_to_manifest = false;
   database.wal_compression = rocksdb::kNoCompression;
   database.recycle_log_file_num = 0;
-  // Nothing reads that file.
+  static rocksdb::Env* const kEnv =
+      rocksdb::NewCompositeEnv(std::make_shared<WithoutOptionsFiles>()).release();
+  database.env = kEnv;
   database.fail_if_options_file_error = false;
   return database;
 }

@@ -48,8 +48,8 @@ absl::Status FileMeta::Load() {
   return absl::OkStatus();
 }
 
-void FileMeta::PutDurably(const std::string& name, const std::string& value) {
-  records_[name] = value;
+void FileMeta::PutAllDurably(const MetaRecords& records) {
+  for (const auto& [name, value] : records) records_[name] = value;
   const absl::Status saved = Save();
   if (!saved.ok()) {
     base::EndProcess(

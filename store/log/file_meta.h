@@ -24,7 +24,7 @@ class FileMeta final : public MetaStore {
                                                          const std::string& name);
 
   absl::StatusOr<MetaRecords> ReadAll() override { return records_; }
-  void PutDurably(const std::string& name, const std::string& value) override;
+  void PutAllDurably(const MetaRecords& records) override;
 
  private:
   FileMeta(base::FileSystem* files, const std::string& directory, const std::string& name)

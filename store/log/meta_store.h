@@ -24,15 +24,19 @@ class MetaStore {
   // Errors: DataLoss if any record is damaged.
   virtual absl::StatusOr<MetaRecords> ReadAll() = 0;
 
-  // Promises: durable when it returns. Errors: if the disk refuses the write, the process ends.
-  virtual void PutDurably(const std::string& name, const std::string& value) = 0;
+  // Promises: durable when it returns. After a crash, all of the records are there or none.
+  // Errors: if the disk refuses the write, the process ends.
+  virtual void PutAllDurably(const MetaRecords& records) = 0;
+  void PutDurably(const std::string& name, const std::string& value) {
+    PutAllDurably({{name, value}});
+  }
 };
 
 class MemoryMetaStore final : public MetaStore {
  public:
   absl::StatusOr<MetaRecords> ReadAll() override { return records_; }
-  void PutDurably(const std::string& name, const std::string& value) override {
-    records_[name] = value;
+  void PutAllDurably(const MetaRecords& records) override {
+    for (const auto& [name, value] : records) records_[name] = value;
   }
 
  private:

@@ -76,7 +76,7 @@ absl::StatusOr<std::unique_ptr<Promises>> Promises::Load(std::unique_ptr<MetaSto
   return promises;
 }
 
-void Promises::SaveHardState(const raft::HardState& hard_state) {
+std::string Promises::EncodeNext(const raft::HardState& hard_state) const {
   CHECK_GE(hard_state.current_term, hard_state_.current_term) << "the term would decrease";
   if (hard_state.current_term == hard_state_.current_term && hard_state_.voted_for) {
     CHECK(hard_state.voted_for == hard_state_.voted_for) << "the vote of this term would change";
@@ -86,7 +86,21 @@ void Promises::SaveHardState(const raft::HardState& hard_state) {
   if (hard_state.voted_for) record.set_voted_for(hard_state.voted_for->value());
   record.set_abstaining(hard_state.abstaining);
   record.set_later_boot(hard_state.later_boot.value());
-  meta_->PutDurably(kHardState, record.SerializeAsString());
+  return record.SerializeAsString();
+}
+
+void Promises::SaveHardState(const raft::HardState& hard_state) {
+  meta_->PutDurably(kHardState, EncodeNext(hard_state));
+  hard_state_ = hard_state;
+}
+
+void Promises::SaveStart(const datum::disk::Identity& identity, std::string notes,
+                         const raft::HardState& hard_state) {
+  meta_->PutAllDurably({{kIdentity, identity.SerializeAsString()},
+                        {kNotes, notes},
+                        {kHardState, EncodeNext(hard_state)}});
+  identity_ = identity;
+  notes_ = std::move(notes);
   hard_state_ = hard_state;
 }
 

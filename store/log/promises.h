@@ -47,6 +47,10 @@ class Promises final : public raft::PromiseStore {
   const std::string& notes() const { return notes_; }
   void SaveNotes(std::string notes);
 
+  // Saves all three in one write, so that no crash leaves an identity without its term and vote.
+  void SaveStart(const datum::disk::Identity& identity, std::string notes,
+                 const raft::HardState& hard_state);
+
   // Increases the boot number durably and returns it. The first boot has the number `first`. The
   // result is always higher than HardState::later_boot.
   uint64_t CountBoot(uint64_t first = 1);
@@ -75,6 +79,7 @@ class Promises final : public raft::PromiseStore {
   void LogSettled();
 
  private:
+  std::string EncodeNext(const raft::HardState& hard_state) const;
   explicit Promises(std::unique_ptr<MetaStore> meta) : meta_(std::move(meta)) {}
   // Requires: state_mutex_ is held.
   bool TookAt(raft::LogPosition position) const;

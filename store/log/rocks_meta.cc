@@ -8,6 +8,7 @@
 #include "glog/logging.h"
 #include "rocksdb/db.h"
 #include "rocksdb/options.h"
+#include "rocksdb/write_batch.h"
 #include "store/engine/rocks_format.h"
 #include "store/engine/rocks_status.h"
 
@@ -35,13 +36,15 @@ class RocksMeta final : public MetaStore {
     return records;
   }
 
-  void PutDurably(const std::string& name, const std::string& value) override {
+  void PutAllDurably(const MetaRecords& records) override {
     rocksdb::WriteOptions durable;
     durable.sync = true;
-    const rocksdb::Status status = db_->Put(durable, name, value);
+    rocksdb::WriteBatch batch;
+    for (const auto& [name, value] : records) CHECK(batch.Put(name, value).ok());
+    const rocksdb::Status status = db_->Write(durable, &batch);
     if (!status.ok()) {
-      LOG(FATAL) << "meta: the disk refuses to write " << name << " in " << directory_ << ": "
-                 << status.ToString();
+      LOG(FATAL) << "meta: the disk refuses to write " << records.begin()->first << " in "
+                 << directory_ << ": " << status.ToString();
     }
   }
 

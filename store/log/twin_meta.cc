@@ -101,13 +101,16 @@ absl::StatusOr<MetaRecords> TwinMeta::ReadAll() {
   return records_;
 }
 
-void TwinMeta::PutDurably(const std::string& name, const std::string& value) {
+void TwinMeta::PutAllDurably(const MetaRecords& records) {
   std::lock_guard lock(mutex_);
-  const std::string stored = WithNumber(value, ++last_write_);
-  copies_[0].store->PutDurably(name, stored);
-  records_[name] = value;
+  MetaRecords stored;
+  for (const auto& [name, value] : records) {
+    stored[name] = WithNumber(value, ++last_write_);
+    records_[name] = value;
+  }
+  copies_[0].store->PutAllDurably(stored);
   if (base::Planted("promises-in-one-place")) return;
-  copies_[1].store->PutDurably(name, stored);
+  copies_[1].store->PutAllDurably(stored);
 }
 
 }  // namespace store

@@ -4,7 +4,7 @@
 //
 // A write is durable in both copies before it returns. Records are numbered, because an outdated
 // copy would let a member vote twice in a term. Open uses the newer copy of each record and repairs
-// the other copy. Threads: PutDurably from any; only one writes at a time.
+// the other copy. Threads: PutAllDurably from any; only one writes at a time.
 
 #pragma once
 
@@ -34,7 +34,7 @@ class TwinMeta final : public MetaStore {
   static absl::StatusOr<std::unique_ptr<MetaStore>> Open(const Place& first, const Place& second);
 
   absl::StatusOr<MetaRecords> ReadAll() override;
-  void PutDurably(const std::string& name, const std::string& value) override;
+  void PutAllDurably(const MetaRecords& records) override;
 
  private:
   struct Copy {

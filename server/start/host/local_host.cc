@@ -181,10 +181,9 @@ absl::Status LocalHost::Record(const Decision& decision) {
     }
     ASSIGN_OR_RETURN(promises_, std::move(opened));
   }
-  // The identity comes last, because a member with an identity may vote.
-  if (decision.action != Action::kRecord) promises_->SaveHardState(decision.hard_state);
-  promises_->SaveNotes(decision.notes.SerializeAsString());
-  promises_->SaveIdentity(decision.identity);
+  promises_->SaveStart(
+      decision.identity, decision.notes.SerializeAsString(),
+      decision.action == Action::kRecord ? promises_->hard_state() : decision.hard_state);
   // meta/ must be durable before log/ and state-N/ exist. Otherwise, after a crash, it would seem
   // that the promises were lost.
   return files_.SyncDirectory(config_.data_dir);

@@ -24,9 +24,7 @@ class Borrowed final : public MetaStore {
  public:
   explicit Borrowed(MetaStore* meta) : meta_(meta) {}
   absl::StatusOr<MetaRecords> ReadAll() override { return meta_->ReadAll(); }
-  void PutDurably(const std::string& name, const std::string& value) override {
-    meta_->PutDurably(name, value);
-  }
+  void PutAllDurably(const MetaRecords& records) override { meta_->PutAllDurably(records); }
 
  private:
   MetaStore* const meta_;
