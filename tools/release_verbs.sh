@@ -124,10 +124,11 @@ record-release_usage() {
   cat <<'END'
 usage: tools/dev record-release COMMIT
 
-  Builds and runs COMMIT, and writes what //tests/upgrade:all checks in all later builds:
-  tests/go/upgrade/olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
-  tests/go/upgrade/surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
-  tests/go/upgrade/surface/testdata/COMMIT/      what datumctl, the libraries and the chart do (from 0.2 on)
+  Builds and runs COMMIT, and writes what tests/upgrade checks in all later builds.
+  The files are in tests/go/upgrade:
+  olddata/testdata/COMMIT/      data directories, a backup, and the server's answers
+  surface/testdata/COMMIT.txt   flags, commands, methods, routes, metrics, proto fields
+  surface/testdata/COMMIT/      what datumctl, the libraries and the chart do (from 0.2 on)
   A commit from before the first release gets no such list. Needs user namespaces, or root.
 END
 }

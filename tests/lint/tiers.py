@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds tests that run in no tier (CONTRIBUTING.md).
 
-  tiers.py ROOT   reads Bazel's XML of all test targets from standard input; exit code 1 for offences
+  tiers.py ROOT   reads Bazel's XML of the test targets from stdin; exit code 1 for offences
 
 run_go_tests.py checks the other half: that each Go test of a target has run.
 """

@@ -34,11 +34,10 @@ class Stage:
 DEBIAN_13 = 'tests/release/debian_13.sh "$WORK/debian-13"'
 
 STAGES = [
-    *(Stage(f"tests-{run}", "all tests, without cached results",
-            "./bazelw test --nocache_test_results //...", EVERYTHING) for run in (1, 2, 3)),
+    *(Stage(f"tests-{run}", "the tests of CI, without cached results",
+            "tools/dev test --all --nocache_test_results", EVERYTHING) for run in (1, 2, 3)),
     Stage("long", "all tests with more seeds, rounds and variants, and clang-tidy on all new files",
-          "./bazelw test --test_env=DATUM_LONG=1 --test_env=DATUM_TIDY_ALL=1 //...", EVERYTHING,
-          minutes_max=180),
+          "DATUM_TIDY_ALL=1 tools/dev test --all --long", EVERYTHING, minutes_max=180),
     Stage("clang", "everything builds with clang, and the quick tests pass",
           "tools/dev test --clang --quick; ./bazelw build --config=clang //...", EVERYTHING),
     Stage("asan", "the soak under ASan and UBSan", "tools/dev soak --asan --minutes 5",
@@ -83,8 +82,8 @@ STAGES = [
     Stage("bazel-7", "Bazel 7 builds and runs the server",
           'tests/release/bazel_7.sh "$WORK/bazel-7"', ("tests/",)),
     Stage("arm64", "an arm64 server under qemu in a mixed cluster",
-          'tests/release/arm64.sh "$WORK/arm64"', ("tests/release/arm64.sh", "tests/go/upgrade/mixed/"),
-          uses_go=True),
+          'tests/release/arm64.sh "$WORK/arm64"',
+          ("tests/release/arm64.sh", "tests/go/upgrade/mixed/"), uses_go=True),
     Stage("fresh-run", "a new Debian 13: the README's first command", f"{DEBIAN_13} build",
           ("tests/release/debian_13.sh",)),
     Stage("fresh-test", "there, the second command without root", f"{DEBIAN_13} test",

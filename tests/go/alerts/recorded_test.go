@@ -340,7 +340,7 @@ func TestAlertsOfAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cluster.Close()
+	defer cluster.End(t)
 	if err := disk.WaitForSpare(); err != nil {
 		t.Fatal(err)
 	}

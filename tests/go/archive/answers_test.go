@@ -25,7 +25,7 @@ type moment struct {
 
 func call[T any](t *testing.T, server launcher.Gateway, path string, request object) (response T) {
 	t.Helper()
-	must.Succeed(t, server.Call(patient(t), path, request, &response))
+	must.Succeed(t, server.Call(must.Context(t), path, request, &response))
 	return response
 }
 

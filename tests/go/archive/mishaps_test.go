@@ -32,8 +32,8 @@ func startLone(t *testing.T, flags ...string) *lone {
 	l := &lone{Archive: newArchive(t), t: t, clock: calendar.New(t, 0)}
 	usual := l.Environment
 	l.Environment = append(l.clock.Environment, usual...)
-	cluster := must.Return[*launcher.Cluster](t)(l.StartCluster(patient(t), 1, flags...))
-	t.Cleanup(cluster.Close)
+	cluster := must.Return[*launcher.Cluster](t)(l.StartCluster(must.Context(t), 1, flags...))
+	cluster.EndWith(t)
 	l.member = cluster.Member(0)
 	l.Environment = usual
 	return l
@@ -41,7 +41,7 @@ func startLone(t *testing.T, flags ...string) *lone {
 
 // try returns the output of datumctl, or its error.
 func (l *lone) try(words ...string) string {
-	result, err := l.Datumctl(patient(l.t), append(words, "--endpoints="+l.member.Endpoint())...)
+	result, err := l.Datumctl(must.Context(l.t), append(words, "--endpoints="+l.member.Endpoint())...)
 	if err != nil {
 		return err.Error()
 	}
@@ -76,7 +76,7 @@ func (l *lone) setClock(offset time.Duration) {
 }
 
 func (l *lone) status() Status {
-	return must.Return[Status](l.t)(StatusOf(patient(l.t), GatewayOf(l.member)))
+	return must.Return[Status](l.t)(StatusOf(must.Context(l.t), GatewayOf(l.member)))
 }
 
 func TestAWrongClockChangesNoMomentAndDeletesNothing(t *testing.T) {
@@ -128,7 +128,7 @@ func TestAStepBackDuringAnElectionIsRecorded(t *testing.T) {
 	l := &lone{Archive: newArchive(t), t: t, clock: calendar.New(t, 0)}
 	cluster := must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{
 		Members: 2, Binary: l.build.Server, Places: []launcher.Place{{Environment: l.clock.Environment}}}))
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	l.member = cluster.Member(1)
 	l.expect("OK", "put", "/key", "value")
 	// Until the newest format is in use, and both members have read the calendar.
@@ -318,7 +318,7 @@ func TestAClaimAtAFollowerWaitsForTheQuestionOfItsLeader(t *testing.T) {
 	l := startLone(t)
 	l.put("value")
 	must.Succeed(t, l.member.Stop())
-	restored := must.Return[*launcher.Cluster](t)(l.StartRestored(patient(t), l.Command("restore"), 2, l.Flags()...))
+	restored := must.Return[*launcher.Cluster](t)(l.StartRestored(must.Context(t), l.Command("restore"), 2, l.Flags()...))
 	t.Cleanup(restored.Close)
 	for _, member := range restored.Members {
 		status := call[struct {

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -31,12 +29,7 @@ type story struct {
 // DATUM_SEED repeats the choices of a run, but not its timing.
 func TestARestoreEqualsTheClusterAtThatRevision(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64N(1_000_000)
-	if text := os.Getenv("DATUM_SEED"); text != "" {
-		seed = must.Return[uint64](t)(strconv.ParseUint(text, 10, 64))
-	}
-	t.Logf("DATUM_SEED=%d", seed)
-	s := beginStory(t, seed)
+	s := beginStory(t, must.Seed(t))
 	events := []func(){s.killLeader, s.pauseLeader, s.replaceMember}
 	s.random.Shuffle(len(events), func(a, b int) { events[a], events[b] = events[b], events[a] })
 	raisedBefore := s.random.IntN(len(events))
@@ -53,13 +46,13 @@ func TestARestoreEqualsTheClusterAtThatRevision(t *testing.T) {
 
 	last := s.moments[len(s.moments)-1].revision
 	waitFor(t, s.server, last)
-	if windows := must.Return[[]Window](t)(s.archive.Verify(patient(t))); len(windows) != 1 {
+	if windows := must.Return[[]Window](t)(s.archive.Verify(must.Context(t))); len(windows) != 1 {
 		t.Fatalf("the archive has a gap: %+v", windows)
 	}
 	for _, want := range s.moments {
 		to, file := fmt.Sprint("--to=", want.revision), s.archive.Path(fmt.Sprint(want.revision, ".db"))
 		expectRestored(t, s.archive, want, s.archive.Command("restore", to)...)
-		must.Succeed(t, errorOf(s.archive.Datumctl(patient(t), s.archive.Command("restore", to, "--output="+file)...)))
+		must.Succeed(t, errorOf(s.archive.Datumctl(must.Context(t), s.archive.Command("restore", to, "--output="+file)...)))
 		expectRestored(t, s.archive, want, "snapshot", "restore", file)
 	}
 	s.goBackTo(s.moments[s.random.IntN(len(s.moments)-1)])
@@ -116,7 +109,7 @@ func (s *story) writeDuring(event func()) {
 	}
 	must.Happen(s.t, "the writers begin", func() bool { return revisionOf(s.t, s.server) > before+10 })
 	event()
-	must.Succeed(s.t, s.rig.Level(patient(s.t)))
+	must.Succeed(s.t, s.rig.Level(must.Context(s.t)))
 	cancel()
 	writers.Wait()
 	s.server = GatewayOf(s.rig.Member(0))
@@ -126,9 +119,9 @@ func (s *story) writeDuring(event func()) {
 
 // depose brings the leader back when another one has archived more.
 func (s *story) depose(end, mend func(*launcher.Member) error) {
-	old := must.Return[*launcher.Member](s.t)(s.rig.Leader(patient(s.t)))
+	old := must.Return[*launcher.Member](s.t)(s.rig.Leader(must.Context(s.t)))
 	must.Succeed(s.t, end(old))
-	next := GatewayOf(must.Return[*launcher.Member](s.t)(s.rig.Leader(patient(s.t))))
+	next := GatewayOf(must.Return[*launcher.Member](s.t)(s.rig.Leader(must.Context(s.t))))
 	waitFor(s.t, next, revisionOf(s.t, next)+10)
 	must.Succeed(s.t, mend(old))
 }
@@ -157,7 +150,7 @@ func (s *story) goBackTo(past moment) {
 	for _, member := range s.rig.Members {
 		must.Succeed(t, member.Kill9())
 	}
-	restored := endWithTest(t, must.Return[*launcher.Cluster](t)(a.StartRestored(patient(t),
+	restored := endWithTest(t, must.Return[*launcher.Cluster](t)(a.StartRestored(must.Context(t),
 		a.Command("restore", fmt.Sprint("--to=", past.revision)), 3, append(a.Flags(), calmElections)...)))
 	for _, member := range restored.Members {
 		past.expectAt(t, "restored "+member.Name, GatewayOf(member))

@@ -89,7 +89,7 @@ func (b *bucketed) supervise(cluster *launcher.Cluster) {
 
 func (b *bucketed) start(members int, flags ...string) {
 	b.cluster = must.Return[*launcher.Cluster](b.t)(
-		b.StartCluster(patient(b.t), members, append(flags, calmElections, "--log-level=debug")...))
+		b.StartCluster(must.Context(b.t), members, append(flags, calmElections, "--log-level=debug")...))
 	b.supervise(b.cluster)
 	b.server = GatewayOf(b.cluster.Member(0))
 }
@@ -115,7 +115,7 @@ func (b *bucketed) expectWhole(standby launcher.Gateway) {
 	waitFor(t, standby, want.revision)
 	want.expectAt(t, "the standby", standby)
 	for _, survey := range []func(context.Context) ([]Window, error){b.List, b.Verify} {
-		windows := must.Return[[]Window](t)(survey(patient(t)))
+		windows := must.Return[[]Window](t)(survey(must.Context(t)))
 		if len(windows) != 1 || windows[0].From.Revision != 1 || windows[0].To.Revision != want.revision {
 			t.Errorf("want the revisions 1 to %d, got %+v", want.revision, windows)
 		}
@@ -172,7 +172,7 @@ func testFailedRequests(t *testing.T, b *bucketed) {
 	}
 	filled := revisionOf(t, b.server)
 	must.Happen(t, "a full backup has the large values", func() bool {
-		backups := must.Return[[]Window](t)(b.List(patient(t)))[0].Backups
+		backups := must.Return[[]Window](t)(b.List(must.Context(t)))[0].Backups
 		return backups[len(backups)-1].Revision == filled
 	})
 	if !hasParts.Load() {
@@ -190,13 +190,13 @@ func testExpiredCredentials(t *testing.T, b *bucketed) {
 	b.put("/while expired", 10)
 	for _, server := range []launcher.Gateway{b.server, standby} {
 		must.Happen(t, "the status names the cause", func() bool {
-			status := must.Return[Status](t)(StatusOf(patient(t), server))
+			status := must.Return[Status](t)(StatusOf(must.Context(t), server))
 			b.expectNoSecret("the status", status.Error)
 			return strings.Contains(status.Error, "ExpiredToken")
 		})
 	}
 	// The proxy's error repeats the token.
-	refusal := fmt.Sprint(errorOf(b.List(patient(t))))
+	refusal := fmt.Sprint(errorOf(b.List(must.Context(t))))
 	if b.expectNoSecret("datumctl's error", refusal); !strings.Contains(refusal, "ExpiredToken") {
 		t.Errorf("a list with expired credentials: %s", refusal)
 	}

@@ -3,7 +3,6 @@
 package archive
 
 import (
-	"context"
 	"errors"
 	"testing"
 
@@ -15,12 +14,6 @@ import (
 // With less, a busy machine causes elections.
 const calmElections = "--election-timeout=2000"
 
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), must.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 func errorOf[T any](_ T, err error) error { return err }
 
 func newArchive(t *testing.T) *Archive {
@@ -31,14 +24,12 @@ func newArchive(t *testing.T) *Archive {
 
 // endWithTest also fails the test if a server has crashed, or has repaired itself.
 func endWithTest(t *testing.T, cluster *launcher.Cluster) *launcher.Cluster {
+	cluster.EndWith(t)
 	t.Cleanup(func() {
 		err := release.LoggedDamage(cluster.Members)
 		for _, member := range cluster.Members {
-			if err = errors.Join(err, member.Crashes()); err != nil || t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(30))
-			}
+			err = errors.Join(err, member.Crashes())
 		}
-		cluster.Close()
 		must.Succeed(t, err)
 	})
 	return cluster
@@ -46,14 +37,14 @@ func endWithTest(t *testing.T, cluster *launcher.Cluster) *launcher.Cluster {
 
 func waitFor(t *testing.T, server launcher.Gateway, revision int64) Status {
 	t.Helper()
-	return must.Return[Status](t)(WaitFor(patient(t), server, revision))
+	return must.Return[Status](t)(WaitFor(must.Context(t), server, revision))
 }
 
 // expectRestored starts a server on the directory that the command makes.
 func expectRestored(t *testing.T, a *Archive, want moment, command ...string) {
 	t.Helper()
-	restored := must.Return[*launcher.Cluster](t)(a.StartRestored(patient(t), command, 1))
-	defer restored.Close()
+	restored := must.Return[*launcher.Cluster](t)(a.StartRestored(must.Context(t), command, 1))
+	defer restored.End(t)
 	want.expectAt(t, command[0]+" "+command[1], GatewayOf(restored.Member(0)))
 	must.Succeed(t, release.LoggedDamage(restored.Members))
 }

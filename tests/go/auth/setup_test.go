@@ -21,7 +21,7 @@ func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 	options.Flags = append(options.Flags, "--election-timeout=2000")
 	cluster, err := launcher.StartWith(options)
 	must.Succeed(t, err)
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	return cluster
 }
 

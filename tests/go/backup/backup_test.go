@@ -75,14 +75,7 @@ func start(t *testing.T, options launcher.Options) *launcher.Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			for _, member := range cluster.Members {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(30))
-			}
-		}
-		cluster.Close()
-	})
+	cluster.EndWith(t)
 	return cluster
 }
 

@@ -54,7 +54,7 @@ func besideEtcd(t *testing.T, ask func(a *asked)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer cluster.Close()
+		defer cluster.End(t)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		endpoint := cluster.Member(0).Endpoint()

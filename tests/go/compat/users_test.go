@@ -21,7 +21,7 @@ func etcdWithUsers(t *testing.T, flags ...string) *launcher.Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	return cluster
 }
 

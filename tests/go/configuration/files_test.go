@@ -29,7 +29,7 @@ func pieces(random *rand.Rand, most int, from ...string) (text string) {
 func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
-	random := rand.New(rand.NewPCG(1, 1))
+	random := must.Random(t)
 	name := func() string { return pieces(random, 2, "a", " ", "\n", "-", ".", "é", "\xff", "*", "\\", "中") }
 	for round := range 15 {
 		files := map[string]string{"always": ""}
@@ -57,7 +57,7 @@ func TestExportAfterApplyGivesTheSameBytes(t *testing.T) {
 func TestPatchTurnsOneExportIntoTheOther(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
-	random := rand.New(rand.NewPCG(2, 2))
+	random := must.Random(t)
 	texts := func() map[string]string {
 		files := map[string]string{}
 		for range 20 {

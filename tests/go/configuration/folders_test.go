@@ -4,7 +4,6 @@ package configuration
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -35,7 +34,7 @@ func TestApplyLeavesOutWhatItIsToldAndWarnsOfWhatGitIgnores(t *testing.T) {
 func TestPatternsMeanWhatTheyMeanToGit(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
-	random := rand.New(rand.NewPCG(4, 4))
+	random := must.Random(t)
 	one := func(from ...string) string { return from[random.IntN(len(from))] }
 	all := rig.Files{}
 	for round := range 100 {

@@ -24,7 +24,7 @@ import (
 func TestARollbackEqualsTheRangeAtItsRevision(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
-	random := rand.New(rand.NewPCG(4, 4))
+	random := must.Random(t)
 	states := map[int64]map[string]string{}
 	for round := range 25 {
 		for range 8 {
@@ -133,7 +133,7 @@ func TestRetainedHistorySurvivesUntilItIsPurged(t *testing.T) {
 			return nil
 		}})
 	must.Succeed(t, err)
-	defer restored.Close()
+	defer restored.End(t)
 	r.Cluster = restored
 	r.Has(r.Ctl("get", "/p/key", "--at", then), secret)
 	r.Has(r.Ctl("history", "/p/key"), "the leak")
@@ -158,7 +158,7 @@ func TestAUserSeesNothingOutsideTheirRights(t *testing.T) {
 	t.Parallel()
 	audit := filepath.Join(t.TempDir(), "audit")
 	r := rig.New(t, 1, "--audit-log="+audit)
-	random := rand.New(rand.NewPCG(6, 6))
+	random := must.Random(t)
 	r.Ctl("retention", "set", "", "--versions=5")
 	r.Ctl("user", "add", "ann:"+launcher.Password)
 	r.Ctl("role", "add", "ann")

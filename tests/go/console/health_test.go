@@ -144,7 +144,7 @@ func TestCertificatesAreThoseInUse(t *testing.T) {
 	cluster, err := launcher.StartWith(launcher.Options{
 		Members: 2, Binary: launcher.ServerBinary(), Flags: flags, TLS: true})
 	must.Succeed(t, err)
-	defer cluster.Close()
+	defer cluster.End(t)
 	expiries := func() map[string]int64 {
 		byFlag := map[string]int64{}
 		must.Eventually(t, "the certificates", func(context.Context) error {

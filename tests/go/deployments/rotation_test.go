@@ -113,7 +113,7 @@ func TestCertificatesAndTheirCAAreReplacedUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cluster.Close()
+	defer cluster.End(t)
 	next, err := launcher.NewCertificates(filepath.Join(t.TempDir(), "next"))
 	if err != nil {
 		t.Fatal(err)

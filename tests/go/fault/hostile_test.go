@@ -51,7 +51,7 @@ func dialPeer(t *testing.T, member *launcher.Member) *grpc.ClientConn {
 // peerStream sends `bodies` on a stream for Raft messages, and returns the error that ended the
 // stream.
 func peerStream(t *testing.T, member *launcher.Member, said metadata.MD, bodies [][]byte) error {
-	ctx := metadata.NewOutgoingContext(within(t, 20*time.Second), said)
+	ctx := metadata.NewOutgoingContext(must.Context(t), said)
 	stream, err := dialPeer(t, member).NewStream(ctx,
 		&grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/datum.Peer/Messages")
 	if err != nil {
@@ -169,7 +169,7 @@ func (d *damaged) ask(member *launcher.Member, take func(*clientv3.StatusRespons
 func TestALargeIntroductionIsNotDecoded(t *testing.T) {
 	large := make([]byte, 65<<10)
 	var answer []byte
-	err := dialPeer(t, startDamaged(t).Member(0)).Invoke(within(t, 30*time.Second), "/datum.Peer/Introduce", &large, &answer)
+	err := dialPeer(t, startDamaged(t).Member(0)).Invoke(must.Context(t), "/datum.Peer/Introduce", &large, &answer)
 	if err == nil || !strings.Contains(err.Error(), "larger than 64 KiB") {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestHugeBodiesOnThePeerPort(t *testing.T) {
 		go func() {
 			defer all.Done()
 			var answer []byte
-			err := connection.Invoke(within(t, 30*time.Second), "/datum.Peer/Introduce", &huge, &answer)
+			err := connection.Invoke(must.Context(t), "/datum.Peer/Introduce", &huge, &answer)
 			if err == nil {
 				t.Error("a body of 700 MiB is accepted")
 			}
@@ -229,7 +229,7 @@ func TestAFloodOfConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	d := &damaged{Cluster: cluster, t: t, promised: map[string]string{}}
 	d.put(10)
 	member := d.Member(0)
@@ -238,7 +238,7 @@ func TestAFloodOfConnections(t *testing.T) {
 	for _, url := range []string{member.ClientURL, member.PeerURL} {
 		early, err := launcher.Connect(member.Endpoint())
 		must.Succeed(d.t, err)
-		_, err = early.Put(within(t, 10*time.Second), "early", "1")
+		_, err = early.Put(must.Context(t), "early", "1")
 		must.Succeed(d.t, err)
 		var flood []net.Conn
 		for i := 0; i < 2000; i++ {
@@ -249,7 +249,7 @@ func TestAFloodOfConnections(t *testing.T) {
 				_, _ = connection.Write(greeting[:1+i%len(greeting)])
 			}
 		}
-		_, err = early.Put(within(t, 10*time.Second), "early", "2")
+		_, err = early.Put(must.Context(t), "early", "2")
 		must.Succeed(d.t, err)
 		d.put(10)
 		for _, connection := range flood {

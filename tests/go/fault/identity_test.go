@@ -63,12 +63,12 @@ func TestANewClusterFormsOnTheAddressesOfAnOldOne(t *testing.T) {
 		}
 	}
 	for i := 0; i < 3; i++ {
-		must.Succeed(d.t, d.Member(i).WaitReady(30*time.Second))
+		must.Succeed(d.t, d.Member(i).WaitReady(must.Patience))
 	}
 	client, err := launcher.Connect(d.Member(0).Endpoint())
 	must.Succeed(d.t, err)
 	defer client.Close()
-	all, err := client.Get(within(t, 10*time.Second), "", clientv3.WithPrefix())
+	all, err := client.Get(must.Context(t), "", clientv3.WithPrefix())
 	must.Succeed(d.t, err)
 	if all.Count != 0 {
 		t.Fatalf("%d keys of the old cluster are in the new one", all.Count)
@@ -100,7 +100,7 @@ func olderCopyIsFoundOut(t *testing.T, starts int) {
 	must.Succeed(d.t, member.Wipe())
 	must.Succeed(d.t, os.Rename(older, member.DataDir()))
 	must.Succeed(d.t, member.Launch())
-	must.Succeed(d.t, member.WaitEnd(30*time.Second))
+	must.Succeed(d.t, member.WaitEnd(must.Patience))
 	d.said(member, `is an older copy`)
 	must.Succeed(d.t, member.Restart())
 	d.said(member, `abstaining=true`)
@@ -193,7 +193,7 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	client, err := launcher.Connect(leader.Endpoint())
 	must.Succeed(d.t, err)
 	defer client.Close()
-	status, err := client.Status(within(t, 10*time.Second), dead.Endpoint())
+	status, err := client.Status(must.Context(t), dead.Endpoint())
 	must.Succeed(d.t, err)
 	must.Succeed(d.t, dead.Kill9())
 	asked := make(chan error, 1)
@@ -229,12 +229,12 @@ func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
 	joined, err := launcher.Connect(member.Endpoint())
 	must.Succeed(d.t, err)
 	defer joined.Close()
-	read, err := joined.Get(within(t, 30*time.Second), "key", clientv3.WithPrefix())
+	read, err := joined.Get(must.Context(t), "key", clientv3.WithPrefix())
 	must.Succeed(d.t, err)
 	if read.Count != 20 {
 		t.Errorf("a linearizable read on the new member returns %d keys", read.Count)
 	}
-	status, err := joined.Status(within(t, 10*time.Second), member.Endpoint())
+	status, err := joined.Status(must.Context(t), member.Endpoint())
 	must.Succeed(d.t, err)
 	if status.IsLearner {
 		t.Error("the status of the new member says that it is a learner")
@@ -282,7 +282,7 @@ func TestAServerWhoseLogIsNotReadStillServes(t *testing.T) {
 	}
 	defer client.Close()
 	for _, key := range []string{"a", "b"} {
-		err := untilDone(within(t, 20*time.Second), func(ctx context.Context) error {
+		err := untilDone(must.Context(t), func(ctx context.Context) error {
 			if _, err := client.Put(ctx, key, "1"); err != nil {
 				return err
 			}

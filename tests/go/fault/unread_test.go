@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	electionpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
@@ -88,7 +89,7 @@ func impatientMember(t *testing.T, sizes map[string]int) (*launcher.Member, *cli
 	}
 	t.Cleanup(func() { client.Close() })
 	for key, bytes := range sizes {
-		if _, err := client.Put(within(t, 10*time.Second), key, strings.Repeat("x", bytes)); err != nil {
+		if _, err := client.Put(must.Context(t), key, strings.Repeat("x", bytes)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -131,7 +132,7 @@ func TestClientsThatDoNotRead(t *testing.T) {
 	// A client that reads is served as soon as the other calls have ended.
 	for {
 		answer := new(etcdserverpb.RangeResponse)
-		err := s.connection.Invoke(within(t, 30*time.Second), "/etcdserverpb.KV/Range", some, answer)
+		err := s.connection.Invoke(must.Context(t), "/etcdserverpb.KV/Range", some, answer)
 		if err == nil {
 			break
 		}
@@ -263,7 +264,7 @@ func TestManyAnswersThatAreNotRead(t *testing.T) {
 			if most > before+100 {
 				t.Errorf("%d MiB before, up to %d MiB", before, most)
 			}
-			if _, err := client.Get(within(t, 30*time.Second), "middling"); err != nil {
+			if _, err := client.Get(must.Context(t), "middling"); err != nil {
 				t.Errorf("a client that reads is not served: %v", err)
 			}
 		})
@@ -293,7 +294,7 @@ func TestGarbageOnAStreamThatIsNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := 0; i < 3; i++ {
-		if _, err := client.Put(within(t, 10*time.Second), "g", strings.Repeat("x", 200<<10)); err != nil {
+		if _, err := client.Put(must.Context(t), "g", strings.Repeat("x", 200<<10)); err != nil {
 			t.Fatal(err)
 		}
 	}

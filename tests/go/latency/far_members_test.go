@@ -36,14 +36,7 @@ func farMember(t *testing.T, name string) *launcher.Member {
 	links.Set(farLink)
 	must.Succeed(t, links.Relay(relay, peer, member.Pid))
 	t.Cleanup(links.Close)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the end of the log of %s:\n%s", name, member.LogTail(30))
-		}
-		if member.Running() {
-			must.Succeed(t, member.Kill9())
-		}
-	})
+	member.EndWith(t)
 	return member
 }
 
@@ -64,7 +57,7 @@ func farCluster(t *testing.T, size int) []*launcher.Member {
 		must.Succeed(t, member.Launch(initialCluster(members)))
 	}
 	for _, member := range members {
-		must.Succeed(t, member.WaitReady(60*time.Second))
+		must.Succeed(t, member.WaitReady(must.Patience))
 	}
 	return members
 }

@@ -14,15 +14,16 @@ import (
 
 const linesOfAFailure = 60
 
-// EndWith closes the cluster when the test ends. A failed test shows the ends of the logs.
-func (c *Cluster) EndWith(t testing.TB) {
-	t.Cleanup(func() {
-		for _, member := range c.Members {
-			member.showLogOfAFailure(t)
-		}
-		c.Close()
-	})
+// End closes the cluster. If the test has failed, it first shows the ends of the logs.
+func (c *Cluster) End(t testing.TB) {
+	for _, member := range c.Members {
+		member.showLogOfAFailure(t)
+	}
+	c.Close()
 }
+
+// EndWith calls End when the test ends.
+func (c *Cluster) EndWith(t testing.TB) { t.Cleanup(func() { c.End(t) }) }
 
 // WipedForTest returns members that do not run, and have no data directories.
 func WipedForTest(t testing.TB, n int) *Cluster {
@@ -99,7 +100,8 @@ func (m *Member) CatchUp(t testing.TB) {
 	if m.cluster != nil {
 		connect = func() (*clientv3.Client, error) { return m.cluster.connectAsNeeded(m.Endpoint()) }
 	}
-	must.RecoverIf(t, m.Disturbed(), m.Name+" catches up", func(ctx context.Context) error {
+	// Nothing counts the faults of a Program.
+	must.RecoverIf(t, m.cluster == nil || m.Disturbed(), m.Name+" catches up", func(ctx context.Context) error {
 		client, err := connect()
 		if err != nil {
 			return err

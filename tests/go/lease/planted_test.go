@@ -27,7 +27,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer cluster.Close()
+			defer cluster.End(t)
 			// Not every kill shows a bug: after a slow election, all leases get more time.
 			c := check(t, cluster, must.Patience)
 			if len(c.offences) == 0 {

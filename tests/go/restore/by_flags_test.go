@@ -18,7 +18,7 @@ func TestARestoreActsOnceAndCanBeUndone(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
 	s.Put("saved")
 	s.Has("saved")
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	s.Put("before")
 	s.Restore("a", "saved.db")
 	s.Has("saved")
@@ -57,7 +57,7 @@ func TestABadSourceStopsNoHealthyCluster(t *testing.T) {
 func TestARolloutGoesOnIfAMemberThatStillServesHasTheSource(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
 	s.Write(0, "saved")
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	s.Run("mkdir", "backups")
 	s.Run("mv", "saved.db", "backups/p0-20260301T120000Z-0123456789abcdef-1.db")
 	s.Put("later")
@@ -131,7 +131,7 @@ func TestAnEncryptedBackupIsRestoredFromABucket(t *testing.T) {
 	s.Put("saved")
 	s.Run("age-keygen", "-o", "key")
 	s.Run("age-keygen", "-y", "-o", "public", "key")
-	s.Ctl("snapshot", "save", "saved.db.age", "--recipients-file=public")
+	s.Save("saved.db.age", "--recipients-file=public")
 	content := must.Return[[]byte](t)(os.ReadFile(filepath.Join(s.Home, "saved.db.age")))
 	const name = "copies/My_2026-03-01T12:00:00Z"
 	must.Return[string](t)(server.Do(t.Context(), "PUT", "/"+strings.ReplaceAll(name, ":", "%3A"), string(content)))

@@ -67,7 +67,7 @@ func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {
 	s.Put("saved")
 	s.Has("saved")
 	file := filepath.Join(s.Home, "saved.db")
-	s.Ctl("snapshot", "save", file)
+	s.Save(file)
 	s.RestoreByHand(file)
 	s.Start(0, 1, 2)
 	s.Whole()
@@ -80,7 +80,7 @@ func TestAMemberRejoinsAfterARestoreWithAnotherToken(t *testing.T) {
 func TestARestoredMemberCanBeForcedIfTheOthersNeverJoin(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
 	s.Put("saved")
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	restoreOnlyTheFirst(s, s.Home+"/saved.db")
 	s.Flags = []string{"--force-new-cluster"}
 	s.Restart(0)
@@ -95,7 +95,7 @@ func TestARestoreFromMembersAsksIfAReaderHasLaterWrites(t *testing.T) {
 
 func TestARestoreFromMembersAsksForAVoterWhoseNameHasANewHost(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
-	s.Ctl("snapshot", "save", "old.db")
+	s.Save("old.db")
 	s.Put("later")
 	s.Lose(0, 1)
 	// A restore by hand descends from the history of p2, but has not replaced it.

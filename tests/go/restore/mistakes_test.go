@@ -27,7 +27,7 @@ func restoreOnlyTheFirst(s *statefulset.Set, from string) {
 
 func TestATrialRestoreOnOneHostEvictsNobody(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
-	s.Ctl("snapshot", "save", "old.db")
+	s.Save("old.db")
 	s.Put("newer")
 	s.Stop(2)
 	s.StartAlone(2, "--data-dir=trial", "--restore-id=look", "--restore-from=old.db")
@@ -41,7 +41,7 @@ func TestATrialRestoreOnOneHostEvictsNobody(t *testing.T) {
 func TestMembersThatHaveConsentedTakeNoWriteThatTheRestoreWouldDrop(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
 	s.Write(0, "saved")
-	s.Ctl("snapshot", "save", "old.db")
+	s.Save("old.db")
 	restoreOnlyTheFirst(s, "old.db")
 	s.Flags = nil
 	s.Start(1, 2)
@@ -98,12 +98,12 @@ func TestARestoreThatHasFilledTheDiskCanBeCancelled(t *testing.T) {
 
 func TestOldRestoreFlagsDoNotUndoTheRunbook(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
-	s.Ctl("snapshot", "save", "spring.db")
+	s.Save("spring.db")
 	s.Write(0, "before")
-	s.Ctl("snapshot", "save", "before.db")
+	s.Save("before.db")
 	s.Restore("spring", "spring.db")
 	s.Write(0, "after")
-	s.Ctl("snapshot", "save", "after.db")
+	s.Save("after.db")
 	// Only the first file knows the name of the restore.
 	for _, name := range []string{"after", "before"} {
 		s.RestoreByHand(name + ".db")
@@ -119,7 +119,7 @@ func TestASeedDoesNotRunAgainAfterBackupsOrAnArchiveWereAdded(t *testing.T) {
 	for name, flag := range map[string]string{"backups": statefulset.Backups, "archive": "--archive-url=file://" + t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			s := statefulset.StartNew(t, 3, statefulset.Auto)
-			s.Ctl("snapshot", "save", "seed.db")
+			s.Save("seed.db")
 			s.Restore("seed", "seed.db")
 			s.Order("seed", "seed.db", flag)
 			s.Restart(0, 1, 2)
@@ -137,7 +137,7 @@ func TestASeedDoesNotRunAgainAfterBackupsOrAnArchiveWereAdded(t *testing.T) {
 
 func TestARestoreJumpsAboveTheRevisionsOfARestoreByHand(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	s.RestoreByHand("saved.db", "--bump-revision=5000000000", "--mark-compacted")
 	s.Start(0, 1, 2)
 	s.Whole()
@@ -171,7 +171,7 @@ func TestAnOldDiskWithAHigherTermIsNotRestoredUnasked(t *testing.T) {
 func TestAMemberThatWasRestoredByHandTakesTheRestoreThatItAdvises(t *testing.T) {
 	s := statefulset.StartNew(t, 3, statefulset.Auto)
 	s.Write(0, "saved")
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	s.Put("unwanted")
 	s.Lose(2)
 	s.Write(0, "unwanted")

@@ -19,7 +19,7 @@ import (
 
 func optionsFor(t *testing.T) Options {
 	return Options{Server: launcher.ServerBinary(), Datumctl: launcher.DatumctlBinary(),
-		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: !must.IsRoot(),
+		Length: time.Minute, Seed: must.Seed(t), Local: !must.IsRoot(),
 		Print: t.Logf}
 }
 

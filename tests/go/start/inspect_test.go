@@ -35,7 +35,7 @@ func TestInspectNamesTheNewestCopyAndChangesNothing(t *testing.T) {
 
 func TestEachRestoreOfOneFileIsAHistoryOfItsOwn(t *testing.T) {
 	s := statefulset.StartNew(t, 3)
-	s.Ctl("snapshot", "save", "saved.db")
+	s.Save("saved.db")
 	histories := []string{""}
 	for range 2 {
 		s.RestoreByHand("saved.db")

@@ -68,7 +68,7 @@ func TestOfBackupsOfOneSecondTheNewestWholeOneIsRestored(t *testing.T) {
 	for i := range 3 {
 		s.Put(name(i))
 		s.Has(name(i))
-		s.Ctl("snapshot", "save", name(i))
+		s.Save(name(i))
 	}
 	s.Run("truncate", "--size=-1", name(2))
 	s.Restore("a", "backups", statefulset.Backups)

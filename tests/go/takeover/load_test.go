@@ -225,7 +225,7 @@ func TestMembersFollowAtAnyLaterTime(t *testing.T) {
 	early, newest, late := cluster.Member(0), cluster.Member(1), cluster.Member(2)
 	kill(t, datum(), early)
 	must.Succeed(t, early.Launch())
-	waitForLine(t, early, "etcd still runs there")
+	early.AwaitLog(t, "etcd still runs there")
 	put(t, newest, "while one waits")
 	kill(t, datum(), newest)
 	must.Succeed(t, newest.Launch())

@@ -123,7 +123,7 @@ func TestARestoreFromMembersAsksIfAMemberHasDataOfEtcd(t *testing.T) {
 	restart(t, empty, "", alone)
 	restore := []string{"--auto-members=http://127.0.0.1:*", "--restore-id=a", "--restore-from=members"}
 	says := func(member *launcher.Member, text string) {
-		must.Happen(t, text, func() bool { return strings.Contains(member.LogOfThisProcess(), text) })
+		member.AwaitLog(t, text)
 	}
 	for _, member := range cluster.Members {
 		must.Succeed(t, member.Launch(restore...))

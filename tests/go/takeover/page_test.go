@@ -96,7 +96,7 @@ func TestTheCommandsOfThePage(t *testing.T) {
 	p.run("Free the space", all...)
 	p.run("Replace a member", one)
 	requireValue(t, "datum", one)
-	waitForLine(t, one, "data set aside")
+	one.AwaitLog(t, "data set aside")
 
 	p.run("Restore with etcdutl", all...)
 	restored := requireValue(t, "etcd", all...)

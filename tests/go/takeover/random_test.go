@@ -211,7 +211,8 @@ func TestRandomRequestsAreTakenOverWithEtcdsResult(t *testing.T) {
 	if err != nil {
 		seeds = must.Repetitions[uint64](1, 3)
 	}
-	for seed := range seeds {
+	first := must.Seed(t)
+	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			d := &dice{Rand: rand.New(rand.NewPCG(seed, 0))}
 			compareTakeovers(t, func(etcd *caller) {

@@ -86,8 +86,8 @@ func TestAMinorityAndAnotherClusterWait(t *testing.T) {
 	alone.Place.Environment = []string{"NOTIFY_SOCKET=" + socket}
 	must.Succeed(t, alone.Launch("--listen-metrics-urls="+probes))
 	must.Succeed(t, stranger.Launch())
-	waitForLine(t, alone, "only a minority of the voters is here")
-	waitForLine(t, alone, "of another cluster")
+	alone.AwaitLog(t, "only a minority of the voters is here")
+	alone.AwaitLog(t, "of another cluster")
 	for path, status := range map[string]int{"/livez": 200, "/readyz": 503} {
 		response, err := http.Get(probes + path)
 		must.Succeed(t, err)
@@ -107,10 +107,10 @@ func TestAMinorityAndAnotherClusterWait(t *testing.T) {
 	wiped := cluster.Member(2)
 	shell(t, wiped, `mv "$DATA" "$DATA.own"`)
 	must.Succeed(t, wiped.Launch())
-	waitForLine(t, wiped, "takes over from etcd")
+	wiped.AwaitLog(t, "takes over from etcd")
 	must.Succeed(t, stranger.Wipe())
 	must.Succeed(t, stranger.Launch())
-	waitForLine(t, stranger, "takes over from etcd")
+	stranger.AwaitLog(t, "takes over from etcd")
 	kill(t, datum(), stranger)
 	must.Succeed(t, alone.Stop())
 	requireEqual(t, "member/", filesOfEtcd(t, alone), before)
@@ -164,12 +164,12 @@ func TestMembersThatWereRestoredFromDifferentBackupsWait(t *testing.T) {
 	}
 	restore(first, "new")
 	restore(odd, "old")
-	waitForLine(t, first, "began with other data")
+	first.AwaitLog(t, "began with other data")
 	kill(t, datum(), odd)
 	restore(cluster.Member(1), "new")
 	requireValue(t, "new", first)
 	restore(odd, "old")
-	waitForLine(t, odd, "began with other data")
+	odd.AwaitLog(t, "began with other data")
 	restore(odd, "new")
 	requireValue(t, "new", odd)
 }

@@ -45,14 +45,7 @@ func start(t testing.TB, options launcher.Options) *launcher.Cluster {
 	t.Helper()
 	cluster, err := launcher.StartWith(options)
 	must.Succeed(t, err)
-	t.Cleanup(func() {
-		for _, member := range cluster.Members {
-			if t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(30))
-			}
-		}
-		cluster.Close()
-	})
+	cluster.EndWith(t)
 	return cluster
 }
 
@@ -112,19 +105,6 @@ func requireValue(t testing.TB, value string, members ...*launcher.Member) (got 
 		}
 	}
 	return got
-}
-
-func waitForLine(t testing.TB, member *launcher.Member, text string) {
-	t.Helper()
-	must.Eventually(t, "the log", func(context.Context) error {
-		if strings.Contains(member.LogOfThisProcess(), text) {
-			return nil
-		}
-		if !member.Running() && !strings.Contains(member.LogOfThisProcess(), text) {
-			t.Fatalf("%s has ended without %q:\n%s", member.Name, text, member.LogOfThisProcess())
-		}
-		return must.NotYet("%s has not logged %q", member.Name, text)
-	})
 }
 
 // requireRefusal starts the member. It must end with this reason, and leave member/ as it was.

@@ -62,7 +62,7 @@ func TestTheOldBuildLeavesARaisedDirectoryAlone(t *testing.T) {
 		before := m.hashFiles(member)
 		member.UseBinary(m.old.Server)
 		must.Succeed(m, member.Launch())
-		must.Succeed(m, member.WaitEnd(30*time.Second))
+		must.Succeed(m, member.WaitEnd(must.Patience))
 		said := member.LogOfThisProcess()
 		if member.ExitCode() != 1 || m.oldFormat == 1 && !strings.Contains(said, "Is a directory") {
 			t.Errorf("the old build exits with %d, and says: %s", member.ExitCode(), said)

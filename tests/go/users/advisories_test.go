@@ -304,7 +304,7 @@ func TestCertificatesOfUsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	g := guard(t, cluster)
 	asRoot, err := g.Certificates.ClientNamed("root")
 	must.Succeed(g.t, err)

@@ -45,7 +45,7 @@ func TestEachCallHasOneAuditLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	g := guard(t, cluster)
 	g.add("admin")
 	_, err = g.root.UserGrantRole(g.ctx, "admin", "root")

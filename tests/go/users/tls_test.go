@@ -24,7 +24,7 @@ func guardWithTLS(t *testing.T, members int) *guarded {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(cluster.Close)
+	cluster.EndWith(t)
 	return guard(t, cluster)
 }
 

@@ -449,7 +449,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				defer cluster.Close()
+				defer cluster.End(t)
 				if r := check(t, cluster, length, false); len(r.offences) > 0 {
 					t.Logf("found %d times; the first time: %s", len(r.offences), r.offences[0])
 					return

@@ -72,15 +72,8 @@ func (p programs) start(t *testing.T, endpoints []string, user, password string)
 
 // launch runs a program in a folder of its own, until the test ends.
 func launch(t *testing.T, name, binary string, arguments ...string) *launcher.Member {
-	program := launcher.Program(name, binary, t.TempDir(), arguments, nil)
+	program := launcher.ProgramForTest(t, name, binary, arguments...)
 	must.Succeed(t, program.Launch())
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the end of the log of %s:\n%s", name, program.LogTail(20))
-		}
-		// It may have ended already.
-		_ = program.Kill9()
-	})
 	return program
 }
 
@@ -116,7 +109,7 @@ func (a applications) have(pattern string) {
 func (a applications) say(text string) {
 	a.Helper()
 	for _, app := range a.all {
-		must.Happen(a, app.Name+" says "+text, func() bool { return strings.Contains(app.LogOfThisProcess(), text) })
+		app.AwaitLog(a, text)
 	}
 }
 

@@ -178,5 +178,5 @@ func TestAnArchiveLearnsOfARestoreBeforeItsTime(t *testing.T) {
 	must.Return[any](t)(os.Stat(folder + "/restores/" + hex.EncodeToString([]byte("move-in"))))
 	s.lose()
 	must.Succeed(t, member.Launch())
-	must.Happen(t, "the member waits", func() bool { return strings.Contains(member.LogOfThisProcess(), "done before") })
+	member.AwaitLog(t, "done before")
 }

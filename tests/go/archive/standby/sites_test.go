@@ -42,14 +42,7 @@ func startPrepared(t *testing.T, folder string, members int, prepare preparation
 	s.mount()
 	s.Cluster = must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{Members: members,
 		Binary: launcher.ServerBinary(), Flags: append(flags, flag+"="+s.url()), Prepare: prepare}))
-	t.Cleanup(func() {
-		for _, member := range s.Members {
-			if t.Failed() {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(60))
-			}
-		}
-		s.Close()
-	})
+	s.EndWith(t)
 	s.client = must.Return[*clientv3.Client](t)(s.Connect(s.Endpoints()...))
 	t.Cleanup(func() { s.client.Close() })
 	return s

@@ -13,7 +13,7 @@ func TestFlagsOverrideTheVariablesOfAPod(t *testing.T) {
 	other := newScene(t, 1)
 	s := &scene{T: t, Cluster: must.Return[*launcher.Cluster](t)(launcher.StartWith(
 		launcher.Options{Members: 1, Binary: launcher.ServerBinary(), TLS: true}))}
-	t.Cleanup(s.Close)
+	s.EndWith(t)
 	s.restartWithFlag()
 	s.variables = []string{"ETCDCTL_USER=root", "DATUMCTL_PASSWORD_FILE=" + s.file(s.Member(0)),
 		"ETCDCTL_CACERT=" + s.Certificates.CA, "ETCDCTL_CERT=" + s.Certificates.ClientCertificate,

@@ -23,7 +23,7 @@ func TestUnfinishedHandshakesMakeRoomForOtherClients(t *testing.T) {
 			cluster, err := launcher.StartWith(launcher.Options{Members: 1, TLS: true,
 				Binary: launcher.ServerBinary(), Flags: []string{fmt.Sprint("--rpc-memory-bytes=", budget)}})
 			must.Succeed(t, err)
-			t.Cleanup(cluster.Close)
+			cluster.EndWith(t)
 			r := rig{member: cluster.Member(0)}
 			before := r.residentBytes(t)
 			// The server ends a handshake after 10 s in any case.

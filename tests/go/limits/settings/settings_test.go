@@ -4,7 +4,6 @@
 package settings
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -27,14 +25,6 @@ import (
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
-
-const patience = 2 * time.Minute
-
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 func connect(t *testing.T, endpoint string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint},
@@ -56,12 +46,11 @@ func lone(t *testing.T, dataDir string) ([]string, string) {
 
 func serve(t *testing.T, member *launcher.Member) {
 	must.Succeed(t, member.Launch())
-	t.Cleanup(func() { _ = member.Kill9() })
-	must.Succeed(t, member.WaitReady(patience))
+	must.Succeed(t, member.WaitReady(must.Patience))
 }
 
 func program(t *testing.T, flags ...string) *launcher.Member {
-	return launcher.Program("a", launcher.ServerBinary(), t.TempDir(), flags, nil)
+	return launcher.ProgramForTest(t, "a", launcher.ServerBinary(), flags...)
 }
 
 func TestAPutOf100MiBReachesAllMembersAndSurvivesARestart(t *testing.T) {
@@ -69,7 +58,7 @@ func TestAPutOf100MiBReachesAllMembersAndSurvivesARestart(t *testing.T) {
 	// The long election timeout is for busy machines.
 	cluster := launcher.ForTest(t, 3, fmt.Sprint("--max-request-bytes=", limit),
 		"--election-timeout=5000")
-	ctx := patient(t)
+	ctx := must.Context(t)
 	follower, err := cluster.Follower(ctx)
 	must.Succeed(t, err)
 	value := strings.Repeat("v", limit-1024)
@@ -98,7 +87,7 @@ func TestZerosServeClientsAndSecretsAreNotShown(t *testing.T) {
 		"--audit-log=audit", "--audit-log-methods=KV/Putt",
 		"--discovery-password", "hunter2", "--initial-advertise-peer-urls=http://127.0.0.2:1")...)
 	serve(t, member)
-	_, err := connect(t, address).Put(patient(t), "a", "b")
+	_, err := connect(t, address).Put(must.Context(t), "a", "b")
 	must.Succeed(t, err)
 	response, err := http.Get("http://" + address + "/debug/vars")
 	must.Succeed(t, err)
@@ -129,7 +118,7 @@ func TestAServerRunsWithHugeValues(t *testing.T) {
 		flags = append(flags, "--"+name+"=2562047h")
 	}
 	serve(t, program(t, append(flags, "--election-timeout=400")...))
-	_, err := connect(t, address).Put(patient(t), "a", "b")
+	_, err := connect(t, address).Put(must.Context(t), "a", "b")
 	must.Succeed(t, err)
 }
 
@@ -137,11 +126,11 @@ func TestAMemberJoinsUnderAnotherNameOfItsAddress(t *testing.T) {
 	cluster := launcher.ForTest(t, 1)
 	joiner, err := cluster.Extend(launcher.Place{})
 	must.Succeed(t, err)
-	_, err = connect(t, cluster.Member(0).Endpoint()).MemberAdd(patient(t),
+	_, err = connect(t, cluster.Member(0).Endpoint()).MemberAdd(must.Context(t),
 		[]string{strings.Replace(joiner.PeerURL, "127.0.0.1", "localhost", 1)})
 	must.Succeed(t, err)
 	must.Succeed(t, joiner.Launch("--initial-advertise-peer-urls="+joiner.PeerURL+"/"))
-	must.Succeed(t, joiner.WaitReady(patience))
+	must.Succeed(t, joiner.WaitReady(must.Patience))
 }
 
 func TestAMemberThatWaitsForItsNameEndsAtASignal(t *testing.T) {
@@ -150,10 +139,7 @@ func TestAMemberThatWaitsForItsNameEndsAtASignal(t *testing.T) {
 	member := program(t, append(flags, "--name=a", "--initial-cluster=a=http://"+strings.Repeat("x", 64)+":1",
 		"--initial-advertise-peer-urls=http://127.0.0.1:1")...)
 	must.Succeed(t, member.Launch())
-	t.Cleanup(func() { _ = member.Kill9() })
-	for member.Running() && !strings.Contains(member.Log(), "waiting for a name") {
-		time.Sleep(10 * time.Millisecond)
-	}
+	member.AwaitLog(t, "waiting for a name")
 	must.Succeed(t, member.Stop())
 	if log := member.Log(); !strings.Contains(log, "ended before the first start") {
 		t.Errorf("the log is:\n%s", log)
@@ -175,7 +161,7 @@ func TestParentsOfTheDataDirectoryNeedNotBeReadable(t *testing.T) {
 				member.Place.Prefix = append(member.Place.Prefix, "setpriv", "--bounding-set=-all")
 			}
 			serve(t, member)
-			_, err := connect(t, address).Put(patient(t), "a", "b")
+			_, err := connect(t, address).Put(must.Context(t), "a", "b")
 			must.Succeed(t, err)
 		})
 	}
@@ -194,7 +180,7 @@ func TestAFullStderrStopsNeitherClientsNorTheEnd(t *testing.T) {
 	}))
 	must.Succeed(t, err)
 	flags, address := lone(t, t.TempDir())
-	ctx := patient(t)
+	ctx := must.Context(t)
 	run := func() *exec.Cmd {
 		server := exec.CommandContext(ctx, launcher.ServerBinary(), flags...)
 		server.Stderr = stderr

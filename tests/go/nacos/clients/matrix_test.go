@@ -104,6 +104,7 @@ func (f *fleet) longOutage() {
 // The consumers have newer lists than the backup, and the restore has no bump.
 func (f *fleet) restore() {
 	backup := f.t.TempDir() + "/backup.db"
+	f.cluster.Member(0).CatchUp(f.t)
 	must.Succeed(f.t, f.ctl("snapshot", "save", backup))
 	for i := range 200 {
 		f.change("POST", fmt.Sprint("turn=", i))

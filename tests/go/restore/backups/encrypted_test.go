@@ -103,12 +103,12 @@ func TestScheduledBackupsFollowTheRecipientsFile(t *testing.T) {
 	member := d.Member(0)
 	flags := []string{"--backup-dir=" + d.folder + "/all", "--backup-interval=1s", "--backup-keep=1"}
 	must.Succeed(t, member.Restart(flags...))
-	d.logs(member, "backup written")
+	member.AwaitLog(d, "backup written")
 	flags = append(flags, "--backup-recipients-file="+d.folder+"/current")
 	if member.Restart(flags...) == nil {
 		t.Fatal("the member starts without its recipients")
 	}
-	d.logs(member, "--backup-recipients-file: open")
+	member.AwaitLog(d, "--backup-recipients-file: open")
 	d.runs(`cp a.pub current`)
 	must.Succeed(t, member.Restart(flags...))
 	for _, key := range []string{"a", "b"} {
@@ -119,7 +119,7 @@ func TestScheduledBackupsFollowTheRecipientsFile(t *testing.T) {
 		})
 	}
 	d.runs(`: >current`)
-	d.logs(member, "current has no key")
+	member.AwaitLog(d, "current has no key")
 	d.rises(member, failures)
 	must.Succeed(t, member.Stop())
 	d.runs(`grep -q "top secret" plain; ! grep -r "top secret" all`)

@@ -92,7 +92,7 @@ func (o *operator) follow(heading string) (output string) {
 		}
 		for _, host := range hosts {
 			if script == "systemctl start datum" {
-				o.logs(host, "ready to serve client requests")
+				host.AwaitLog(o, "ready to serve client requests")
 			}
 		}
 	}

@@ -30,14 +30,6 @@ func newScene(t *testing.T, members int, flags ...string) *scene {
 	return &scene{T: t, Cluster: launcher.ForTest(t, members, flags...), build: release.Current(t)}
 }
 
-// logs waits until the current process of the member has logged the text.
-func (s *scene) logs(member *launcher.Member, text string) {
-	s.Helper()
-	must.Happen(s, member.Name+" logs "+text, func() bool {
-		return strings.Contains(member.LogOfThisProcess(), text)
-	})
-}
-
 func (s *scene) ask(member *launcher.Member, call func(context.Context, *clientv3.Client) error) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), must.Patience)

@@ -44,7 +44,7 @@ func backupsOf(member *launcher.Member, directory string) []string {
 // failsAndKeeps checks that the member's backups fail for the cause, and change nothing.
 func (s *scene) failsAndKeeps(member *launcher.Member, directory, cause string) {
 	s.Helper()
-	s.logs(member, cause)
+	member.AwaitLog(s, cause)
 	s.rises(member, failures)
 	files, last := backupsOf(member, directory), s.metric(member, lastSuccess)
 	s.rises(member, failures)
@@ -64,7 +64,7 @@ func TestMembersShareADirectoryAndOnlyCurrentOnesWrite(t *testing.T) {
 	directory := filepath.Join(t.TempDir(), "backups")
 	s := newScene(t, 2, "--backup-dir="+directory, "--backup-interval=1s", "--backup-keep=2")
 	for _, member := range s.Members {
-		s.logs(member, "-3.db")
+		member.AwaitLog(s, "-3.db")
 	}
 	must.Succeed(s, s.Member(1).Stop())
 	s.failsAndKeeps(s.Member(0), directory, "no quorum confirms")
@@ -90,7 +90,7 @@ func TestTheScheduleSurvivesKillsAndTheBackupsSurviveAWipe(t *testing.T) {
 	hourly := []string{"--backup-dir=" + directory, "--backup-keep=1"}
 	revision := s.put(member, "key", "1")
 	must.Succeed(s, member.Restart(hourly...))
-	s.logs(member, "backup written")
+	member.AwaitLog(s, "backup written")
 	first, last := backupsOf(member, directory), s.metric(member, lastSuccess)
 	unfinished := strings.TrimSuffix(first[0], "1.db") + "2.db.part"
 	must.Succeed(s, os.WriteFile(unfinished, []byte("left by a kill"), 0o600))
@@ -107,7 +107,7 @@ func TestTheScheduleSurvivesKillsAndTheBackupsSurviveAWipe(t *testing.T) {
 	must.Succeed(s, member.Wipe())
 	must.Succeed(s, member.Restart())
 	must.Succeed(s, member.Restart(hourly...))
-	s.logs(member, "backup written")
+	member.AwaitLog(s, "backup written")
 	must.Succeed(s, member.Stop())
 	s.restore(first[0])
 	s.has(member, "key", revision)
@@ -124,7 +124,7 @@ func TestABadBackupDiskHarmsNeitherTheMemberNorOlderBackups(t *testing.T) {
 	directory := filepath.Join(disk.Path, "parent", "backups")
 	s := newScene(t, 1, "--backup-dir="+directory, "--backup-interval=1s", "--backup-keep=1")
 	member := s.Member(0)
-	s.logs(member, "No such file or directory")
+	member.AwaitLog(s, "No such file or directory")
 	must.Succeed(s, os.Mkdir(filepath.Dir(directory), 0o700))
 	s.rises(member, lastSuccess)
 
@@ -170,7 +170,7 @@ func (s *scene) endsWhileFrozen(disk *fault.Disk, signal syscall.Signal, exitCod
 	}
 	must.Succeed(s, member.Restart())
 	s.has(member, "hanging", revision)
-	s.logs(member, "backup written")
+	member.AwaitLog(s, "backup written")
 }
 
 // hangs returns true if the member's thread for the backup disk waits in the kernel.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"datum.dev/tests/fault"
@@ -24,14 +23,9 @@ func storeOn(t *testing.T, member *launcher.Member, mebibytes int) Store {
 	return Store{Client: client, Keys: mebibytes << 8, ValueBytes: 4096}
 }
 
-func waitForLine(t *testing.T, member *launcher.Member, line string) {
-	t.Helper()
-	must.Happen(t, line, func() bool { return strings.Contains(member.LogOfThisProcess(), line) })
-}
-
 // fillAndRelease writes more than a segment of the log, and waits until only the last one is left.
 func fillAndRelease(t *testing.T, member *launcher.Member, store Store) {
-	waitForLine(t, member, "cluster format in use format=7")
+	member.AwaitLog(t, "cluster format in use format=7")
 	must.Succeed(t, store.Fill(t.Context()))
 	must.Succeed(t, store.Age(t.Context(), 0))
 	must.Happen(t, "the release of the log", func() bool {
@@ -78,7 +72,7 @@ func TestATransferThatIsCutAt90PercentSendsAtMostAFifthAgain(t *testing.T) {
 	}
 
 	must.Succeed(t, learner.Launch())
-	waitForLine(t, leader, "snapshot sent peer=")
+	leader.AwaitLog(t, "snapshot sent peer=")
 	sent, _ := strconv.ParseInt(regexp.MustCompile(`sent_bytes=(\d+)`).FindStringSubmatch(leader.LogOfThisProcess())[1], 10, 64)
 	t.Logf("the second attempt has sent %d %%", 100*sent/store.LiveBytes())
 	if sent > store.LiveBytes()/5 {
@@ -114,12 +108,12 @@ func TestALearnerWithoutRoomForTwoStatesCatchesUpAndRaisesNoAlarm(t *testing.T) 
 	if hashOf(t, store, learner) != hashOf(t, store, leader) {
 		t.Error("the learner has other data")
 	}
-	waitForLine(t, learner, "snapshot needs its disk space")
+	learner.AwaitLog(t, "snapshot needs its disk space")
 
 	must.Succeed(t, disk.WaitForSpare())
 	must.Succeed(t, disk.Empty())
 	must.Succeed(t, disk.Fill(10<<20))
-	waitForLine(t, learner, "this learner ends when it is full")
+	learner.AwaitLog(t, "this learner ends when it is full")
 	for range 50 {
 		must.Succeed(t, store.replaceOne(t.Context()))
 	}
@@ -130,7 +124,7 @@ func TestALargeBackupOfEtcdIsStoredOnceAndGoesBack(t *testing.T) {
 	stock := func(program string) string { return must.Return[string](t)(launcher.Stock(program)) }
 	etcd, err := launcher.Start(1, stock("server"))
 	must.Succeed(t, err)
-	defer etcd.Close()
+	defer etcd.End(t)
 	source := &Subject{Store: storeOn(t, etcd.Member(0), 40), Cluster: etcd, Etcdctl: stock("etcdctl")}
 	must.Succeed(t, source.Fill(t.Context()))
 	moveTo := func(from *Subject, server, restorer string) *Subject {

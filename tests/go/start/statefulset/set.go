@@ -314,6 +314,13 @@ func (s *Set) Ctl(words ...string) string {
 	return ctl.Exits(s.T, 0, words...)
 }
 
+// Save writes a backup with all writes so far.
+func (s *Set) Save(file string, flags ...string) {
+	s.T.Helper()
+	s.Pods[0].CatchUp(s.T)
+	s.Ctl(append([]string{"snapshot", "save", file}, flags...)...)
+}
+
 // RestoreByHand replaces the directories of the listed members, as the manual does for a lost quorum.
 func (s *Set) RestoreByHand(file string, flags ...string) {
 	s.T.Helper()

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -135,7 +134,7 @@ func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 		before, err := release.HashFiles(member)
 		must.Succeed(t, err)
 		must.Succeed(t, member.Launch())
-		must.Succeed(t, member.WaitEnd(30*time.Second))
+		must.Succeed(t, member.WaitEnd(must.Patience))
 		if log := member.LogOfThisProcess(); !strings.Contains(log, found+". A newer Datum wrote") {
 			t.Errorf("the log lacks %q:\n%s", found, log)
 		}

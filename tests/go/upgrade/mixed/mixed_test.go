@@ -90,13 +90,10 @@ func start(t *testing.T, options launcher.Options) *scene {
 	ctx, cancel := context.WithTimeout(t.Context(), launcher.Stretch(2*time.Minute))
 	t.Cleanup(func() {
 		cancel()
-		defer cluster.Close()
+		defer cluster.End(t)
 		for _, member := range cluster.Members {
 			if err := errors.Join(member.Crashes(), release.LoggedDamage([]*launcher.Member{member})); err != nil {
 				t.Error(err)
-			}
-			if t.Failed() {
-				t.Logf("the end of the log of %s, now %s:\n%s", member.Name, member.Binary(), member.LogTail(40))
 			}
 		}
 	})
@@ -176,6 +173,7 @@ func (s *scene) compare(when string) {
 
 func (s *scene) restoreOn(build release.Build) {
 	file := filepath.Join(s.TempDir(), "backup.db")
+	s.Member(0).CatchUp(s)
 	// The server makes the bytes, whichever client saves them.
 	_, err := release.Current(s).Run("root", s.Member(0), "snapshot", "save", file)
 	must.Succeed(s, err)
