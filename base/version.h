@@ -15,7 +15,7 @@
 
 namespace base {
 
-inline constexpr char kDatumVersion[] = "0.4.0";
+inline constexpr char kDatumVersion[] = "0.5.0";
 
 using Format = uint32_t;
 // Data and members that state no format have this one. Data of format 0 opens as format 1.

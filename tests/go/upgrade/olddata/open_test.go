@@ -74,7 +74,8 @@ func TestADirectoryOfTheFirstReleaseIsSavedWholeAndUnchanged(t *testing.T) {
 }
 
 func TestRootsPasswordFileWorksInOldFormats(t *testing.T) {
-	for _, archive := range []string{"91bf75f/one-killed", "91bf75f/one-stopped", "852a2f5/one-killed", "98211c6/one-killed"} {
+	for _, archive := range []string{"91bf75f/one-killed", "91bf75f/one-stopped", "852a2f5/one-killed", "98211c6/one-killed",
+		"29b45a3/one-killed"} {
 		t.Run(archive, func(t *testing.T) {
 			o := open(t, "testdata/"+archive+".tar.xz", 1)
 			file := filepath.Join(o.home, "password")
