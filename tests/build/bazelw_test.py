@@ -43,7 +43,7 @@ class BazelwTest(unittest.TestCase):
         self.write(f"bin/{name}", f'#!/bin/bash\necho {name} "$@" >>~/calls\n{script}\n')
         (self.work / "bin" / name).chmod(0o755)
 
-    def bazelw(self, *arguments, code=0):
+    def bazelw(self, *arguments, code=0, **variables):
         """Returns its messages."""
         self.write("calls", "")
         self.write("offered", "".join(f"{name}:\n  Installed: (none)\n  Candidate: {version}\n"
@@ -53,7 +53,7 @@ class BazelwTest(unittest.TestCase):
         done = subprocess.run(
             [self.root / "bazelw", *arguments], capture_output=True, text=True, check=False,
             env={"PATH": self.work / "bin", "HOME": self.work, "DATUM_KERNEL_FILES": self.work,
-                 "DATUM_SYSTEM_BAZEL": "system-bazel"})
+                 "DATUM_SYSTEM_BAZEL": "system-bazel", **variables})
         self.assertEqual((done.returncode, done.stdout), (code, ""), done.stderr)
         return done.stderr
 
@@ -71,11 +71,17 @@ class BazelwTest(unittest.TestCase):
         self.assertNotRegex(packages, "gtest|clang|chromium|strace|xfsprogs")
         self.assertEqual(self.calls("system-bazel"), ["run //server -- --data-dir tests"])
 
-    def test_tests_get_their_packages_or_alternatives(self):
-        self.offered["clang-tidy-19"] = self.offered.pop("clang-tidy-22")
+    def test_tests_get_their_packages_but_no_browser_or_linter(self):
         for command in (["--output_base", "x", "test", ":a"], ["build", "//..."]):
             self.bazelw(*command)
-            self.assertRegex(self.calls("apt-get install")[0], "clang-tidy-19.*libgtest-dev")
+            self.assertIn("libgtest-dev", self.calls("apt-get install")[0])
+            self.assertNotRegex(self.calls("apt-get install")[0], "clang|chromium|xfsprogs")
+
+    def test_further_suites_get_their_packages_or_alternatives(self):
+        self.offered["clang-tidy-19"] = self.offered.pop("clang-tidy-22")
+        self.bazelw("test", ":a",
+                    DATUM_MORE_PACKAGES="third_party/debian_further_test_packages.txt")
+        self.assertRegex(self.calls("apt-get install")[0], "clang-tidy-19.*libgtest-dev")
 
     def test_a_complete_system_needs_no_sudo_and_hears_the_time_once(self):
         self.installed = self.offered
@@ -128,7 +134,7 @@ class BazelwTest(unittest.TestCase):
         self.program("system-bazel", """trap '/bin/sleep 0.2; exit 8' TERM; /bin/sleep 1; kill $PPID
             for _ in {1..100}; do /bin/sleep 0.1; done""")
         self.bazelw("test", ":a", code=8)
-        self.assertEqual(self.calls("system-bazel"), ["build :a"])
+        self.assertEqual(self.calls("system-bazel"), ["build --build_tests_only :a"])
 
     def test_tests_run_after_the_build_and_name_what_they_left_out(self):
         self.write("testlogs/a/b_test/test.log", "PASS\nLEFT OUT: TestDisk needs root\n")

@@ -53,7 +53,8 @@ case "$2" in
       cd datum
       git fetch --quiet --depth=1 origin HEAD
       git checkout --quiet FETCH_HEAD
-      ./bazelw test --keep_going //...'
+      ./bazelw test --keep_going //...
+      tools/dev test --all --keep_going'
     ;;
   package)
     # shellcheck disable=SC2016 # the inner shell expands it

@@ -86,7 +86,7 @@ STAGES = [
           ("tests/release/arm64.sh", "tests/go/upgrade/mixed/"), uses_go=True),
     Stage("fresh-run", "a new Debian 13: the README's first command", f"{DEBIAN_13} build",
           ("tests/release/debian_13.sh",)),
-    Stage("fresh-test", "there, the second command without root", f"{DEBIAN_13} test",
+    Stage("fresh-test", "there, the second command and all other tests without root", f"{DEBIAN_13} test",
           EVERYTHING, needs="fresh-run"),
     Stage("fresh-deb", "there, the .deb and the tar file install and serve", f"{DEBIAN_13} package",
           needs="fresh-run"),

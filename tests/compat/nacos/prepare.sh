@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # prepare.sh CLIENT DIRECTORY [VERSION]: fetches one of Nacos's clients, builds the program around
-# it in DIRECTORY, and prints the command that runs it, one word on each line. tests/go/nacos/clients
-# talks to the program.
+# it in DIRECTORY, and prints the command that runs it, one word on each line. The tests in
+# tests/go/nacos/clients talk to the program.
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 client=$1
