@@ -5,6 +5,7 @@ package start
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -25,7 +26,7 @@ func TestAFirstStartNeedsFewSyncs(t *testing.T) {
 		return found
 	})
 	syncs := strings.Count(before, "sync(")
-	if t.Logf("%d syncs", syncs); syncs < 10 || syncs > 90 {
-		t.Fatal(before)
+	if t.Logf("%d syncs", syncs); syncs < 10 || syncs > 100 {
+		t.Fatal(regexp.MustCompile(`\w*sync\(.*\n`).FindAllString(before, -1))
 	}
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "rocksdb/db.h"
 #include "store/format/keys.h"
 #include "tests/unit/store/file_damage.h"
 
@@ -108,13 +109,9 @@ TEST(RocksEngineTest, ReplacedFilesLeaveTheDiskAlthoughAReadOutlivedTheirCompact
 TEST(RocksEngineTest, TheFamiliesOfFormat3ExistOnlyAfterTheirFirstWrite) {
   const std::string directory = Directory("late-families");
   const auto has_values = [&] {
-    for (const auto& file : std::filesystem::directory_iterator(directory)) {
-      std::ifstream lines(file.path());
-      for (std::string line; std::getline(lines, line);) {
-        if (line == "[CFOptions \"value\"]") return true;
-      }
-    }
-    return false;
+    std::vector<std::string> families;
+    EXPECT_TRUE(rocksdb::DB::ListColumnFamilies({}, directory, &families).ok());
+    return std::ranges::count(families, "value") == 1;
   };
   std::unique_ptr<Engine> engine = Open(directory).value();
   const auto before = engine->NewView();
