@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/applications/projects"
 	"datum.dev/tests/configuration/rig"
 	"datum.dev/tests/must"
 )
 
 func BenchmarkChangeReachesApplications(b *testing.B) {
-	project := newGoProject(b)
+	project := goProject(b)
 	r := rig.New(b, 3)
 	r.Ctl("apply", rig.Folder(b, rig.ManyFiles(20, 500)), "--prefix=/shop")
 	// The applications share a process, so a garbage collection would delay all of them at once.
@@ -56,8 +57,8 @@ func BenchmarkApplyWaitsForApplications(b *testing.B) {
 }
 
 func startFleet(b *testing.B) (*rig.Rig, *rig.Program) {
-	project := newGoProject(b)
-	build(b, project, "fleet.go")
+	project := goProject(b)
+	projects.AddGo(b, project, "fleet")
 	r := rig.New(b, 3)
 	r.Ctl("apply", rig.Folder(b, rig.ManyFiles(20, 500)), "--prefix=/shop")
 	r.Write("/shop/limits.yaml", "orders: 0")

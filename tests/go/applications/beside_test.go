@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"datum.dev/tests/applications/projects"
 	"datum.dev/tests/configuration/rig"
 	"datum.dev/tests/must"
 )
@@ -20,9 +21,10 @@ const olderGRPC = `<dependency><groupId>io.grpc</groupId><artifactId>grpc-netty<
 
 // The folder older has the library beside an older gRPC. The folder bare has no gRPC at all, so a
 // fat jar has no file of gRPC that could replace one of the library's.
-func (p projects) runBesideOtherLibraries(t *testing.T) {
-	rig.Shell(t, p.java, `{ sed 's/datum-client/datum-config/; /jetcd-core/,$d' pom.xml; echo "$OLDER</project>"; } >older.xml
-		`+inTurn+`mvn -q -f older.xml -DoutputDirectory=older `+copyDependencies+`
+func TestJavaWorksBesideAnOlderGRPCAndWithoutOne(t *testing.T) {
+	t.Parallel()
+	projects.Build(t, javaProject(t), `{ sed 's/datum-client/datum-config/; /jetcd-core/,$d' pom.xml; echo "$OLDER</project>"; } >older.xml
+		mvn -q -f older.xml -DoutputDirectory=older `+projects.CopyDependencies+`
 		mkdir bare; cp older/{datum,jackson,snakeyaml}* bare`, "OLDER="+olderGRPC)
 	r := rig.New(t, 1)
 	sale := func(host string) string {
@@ -31,8 +33,8 @@ func (p projects) runBesideOtherLibraries(t *testing.T) {
 	r.Ctl("apply", sale("good"), "--prefix=/app")
 	var asks []func(used string)
 	for libraries, mode := range map[string]string{"older": "own", "bare": "plain"} {
-		command := exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", libraries+"/*:.", "Beside", mode)
-		command.Dir, command.Env = p.java, append(os.Environ(), "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
+		command := exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", libraries+"/*:classes", "Beside", mode)
+		command.Dir, command.Env = javaProject(t), append(os.Environ(), "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
 		input := must.Return[io.WriteCloser](t)(command.StdinPipe())
 		application := rig.Start(t, command)
 		if mode == "own" {
@@ -58,5 +60,14 @@ func (p projects) runBesideOtherLibraries(t *testing.T) {
 	r.Ctl("apply", sale("good"), "--prefix=/app", "--wait")
 	for _, ask := range asks {
 		ask("good")
+	}
+}
+
+func TestJavaApplicationsThatNameAnEarlierVersionGetTheSameJars(t *testing.T) {
+	t.Parallel()
+	for _, version := range must.Repetitions([]string{"0.3.0"}, []string{"0.1.0", "0.3.0"}) {
+		projects.Build(t, javaProject(t), `sed "/datum-client/{n;s/>.*</>$VERSION</}" pom.xml >earlier.xml; grep -q ">$VERSION<" earlier.xml
+			mvn -q -f earlier.xml -DoutputDirectory="lib-$VERSION" `+projects.CopyDependencies+`
+			diff -r lib "lib-$VERSION"`, "VERSION="+version)
 	}
 }

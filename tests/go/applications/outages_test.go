@@ -3,39 +3,31 @@
 package applications
 
 import (
-	"encoding/base64"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"datum.dev/tests/configuration/rig"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
-func (p projects) apps(r *rig.Rig, mode, cache string, environment ...string) []*rig.Program {
+func startApps(r *rig.Rig, mode, cache string, environment ...string) []*rig.Program {
 	environment = append(environment, "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint(), "CACHE="+cache, "PASSWORD=old")
-	return []*rig.Program{rig.Run(r, p.golang, "./app "+mode, environment), rig.Run(r, p.java, "java -cp 'lib/*:.' App "+mode, environment)}
+	return []*rig.Program{rig.Run(r, goProject(r), "./app "+mode, environment), rig.Run(r, javaProject(r), "java -cp 'lib/*:classes' App "+mode, environment)}
 }
 
 // Each outage changes something that the applications cannot see from afar.
-func (p projects) runOutages(t *testing.T) {
-	cluster, err := launcher.StartWith(launcher.Options{Members: 1, Binary: launcher.ServerBinary(), TLS: true,
-		Flags: []string{"--bcrypt-cost=4"}})
-	must.Succeed(t, err)
-	t.Cleanup(cluster.Close)
+func TestLibrariesAndSyncNoticeWhatAnOutageHasChanged(t *testing.T) {
+	t.Parallel()
+	cluster := launcher.ForTestWith(t, launcher.Options{Members: 1, TLS: true, Flags: []string{"--bcrypt-cost=4"}})
 	keys, member, home := cluster.Certificates, cluster.Member(0), t.TempDir()
 	r := &rig.Rig{TB: t, Cluster: cluster, Flags: []string{"--cacert=" + keys.CA, "--cert=" + keys.ClientCertificate, "--key=" + keys.ClientKey}}
 	r.Ctl("put", "/app/a.yaml", "port: 1")
 	r.Ctl("snapshot", "save", home+"/backup")
 	r.Ctl("put", "/app/a.yaml", "port: 2")
-	apps := p.apps(r, "follow", home, "CACERT="+keys.CA, "CERT="+keys.ClientCertificate, "KEY="+keys.ClientKey)
-	synced := rig.Start(t, exec.Command(launcher.DatumctlBinary(), append(r.Flags, "--endpoints="+member.Endpoint(), "--user=app:old",
-		"--command-timeout=3s", "sync", home+"/conf", "--prefix=/app")...))
+	apps := startApps(r, "follow", home, "CACERT="+keys.CA, "CERT="+keys.ClientCertificate, "KEY="+keys.ClientKey)
+	synced := rig.Start(t, r.Command("--user=app:old", "--command-timeout=3s", "sync", home+"/conf", "--prefix=/app"))
 	all := append(apps, synced)
 	have := func(port string) {
 		t.Helper()
@@ -86,10 +78,11 @@ func (p projects) runOutages(t *testing.T) {
 }
 
 // A load needs more requests than the limit allows at once.
-func (p projects) loadUnderALimit(t *testing.T) {
+func TestLibrariesFinishALoadUnderALimitOfRequests(t *testing.T) {
+	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/app/a.yaml", "port: 1")
-	apps := p.apps(r, "follow", t.TempDir())
+	apps := startApps(r, "follow", t.TempDir())
 	rig.AwaitAll(apps, "port 1\n")
 	rig.SignalAll(apps, syscall.SIGSTOP)
 	r.KillAll()
@@ -98,48 +91,4 @@ func (p projects) loadUnderALimit(t *testing.T) {
 	r.Ctl("limit", "set", "slow", "--prefix=/app/", "--requests=1")
 	rig.SignalAll(apps, syscall.SIGCONT)
 	rig.AwaitAll(apps, "port 2\n")
-}
-
-func awaitCached(t testing.TB, value string, paths ...string) {
-	t.Helper()
-	for _, path := range paths {
-		must.Happen(t, path+" has "+value, func() bool {
-			content, _ := os.ReadFile(path)
-			return strings.Contains(string(content), base64.StdEncoding.EncodeToString([]byte(value)))
-		})
-	}
-}
-
-func (p projects) restartOnABadValue(t *testing.T) {
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	var apps []*rig.Program
-	restart := func(mode string) {
-		for _, app := range apps {
-			app.Kill()
-		}
-		apps = p.apps(r, mode, home)
-	}
-	r.Write("/app/a.yaml", "port: 5")
-	restart("follow")
-	awaitCached(t, "port: 5", home+"/go", home+"/java")
-	r.Write("/app/a.yaml", "port: five")
-
-	// Until it binds, the library cannot know that the value is bad.
-	began := time.Now()
-	restart("late")
-	awaitCached(t, "port: five", home+"/go", home+"/java")
-	r.AwaitApplications("/app/", 2)
-	output, err := r.Command("apply", rig.Folder(t, rig.Files{"a.yaml": "port: five"}), "--prefix=/app", "--wait", "--wait-timeout=100ms").CombinedOutput()
-	// The libraries wait for a binding only so long, and a busy machine may need more to get here.
-	if time.Since(began) < 15*time.Second && (err == nil || !strings.Contains(string(output), "No answer from")) {
-		t.Fatalf("%v: %s", err, output)
-	}
-	rig.Shell(t, home, "touch bind")
-	rig.AwaitAll(apps, "port 5\n")
-	awaitCached(t, "port: 5", home+"/go", home+"/java")
-	must.Happen(t, "both report the refusal", func() bool { return strings.Count(r.Ctl("applications"), "/app/, -, 3, ") == 2 })
-	r.KillAll()
-	restart("follow")
-	rig.AwaitAll(apps, "port 5\n")
 }

@@ -14,7 +14,8 @@ import (
 )
 
 // The first token ends with its key, because no lifetime is both short and enough for a busy machine.
-func (p projects) runWithATokenFile(t *testing.T) {
+func TestLibrariesAndSyncReadATokenFileAgain(t *testing.T) {
+	t.Parallel()
 	home, pods := t.TempDir(), issuer.New()
 	t.Cleanup(pods.Close)
 	rotate := func() {
@@ -26,23 +27,17 @@ func (p projects) runWithATokenFile(t *testing.T) {
 	listener := must.Return[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
 	r := rig.New(t, 1, must.Return[string](t)(pods.Serve(listener, "root", home+"/issuers")))
 	r.Ctl("put", "/app/a.yaml", "port: 1")
-	r.Ctl("put", "/shop/application.yml", "shop: {greeting: first, orders: 1}")
 	r.Ctl("user", "add", "root:secret")
 	r.Ctl("auth", "enable")
 	r.Flags = []string{"--token-file=" + home + "/token"}
-	apps := p.apps(r, "follow", home, "TOKEN_FILE="+home+"/token")
+	apps := startApps(r, "follow", home, "TOKEN_FILE="+home+"/token")
 	synced := rig.Start(t, r.Command("sync", home+"/conf", "--prefix=/app"))
-	address := freeAddress(t)
-	spring := p.startSpring(r, "lib", address, "--datum.cache-file="+home+"/spring-cache --datum.token-file="+home+"/token")
-	awaitPage(t, "http://"+address, "first 1")
 	rig.AwaitAll(apps, "port 1\n")
 	synced.Await("Switched")
 
 	rotate()
-	rig.AwaitAll(append(apps, synced, spring), "the issuer has no key")
+	rig.AwaitAll(append(apps, synced), "the issuer has no key")
 	r.Ctl("put", "/app/a.yaml", "port: 2")
 	rig.AwaitAll(apps, "port 2\n")
 	synced.Await("Switched")
-	r.Ctl("put", "/shop/application.yml", "shop: {greeting: second, orders: 2}")
-	awaitPage(t, "http://"+address, "second 2")
 }

@@ -101,12 +101,13 @@ var valueCases = []struct{ name, value, want string }{
 	{"strict.properties", "host=a\nport=", "!port is missing"},
 }
 
-func (p projects) decodeTheTable(t *testing.T) {
+func TestBothLibrariesDecodeValuesAlike(t *testing.T) {
+	t.Parallel()
 	r := rig.New(t, 1)
 	for i, one := range valueCases {
 		r.Write(fmt.Sprint("/values/", i, one.name), one.value)
 	}
-	for project, line := range map[string]string{p.golang: "./app", p.java: "java -XX:TieredStopAtLevel=1 -cp 'lib/*:.' App"} {
+	for project, line := range map[string]string{goProject(t): "./app", javaProject(t): "java -XX:TieredStopAtLevel=1 -cp 'lib/*:classes' App"} {
 		results := map[string]any{}
 		for printed := range strings.Lines(rig.Shell(t, project, line+" decode", "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())) {
 			if strings.HasPrefix(printed, "{") {
@@ -127,5 +128,27 @@ func (p projects) decodeTheTable(t *testing.T) {
 				t.Errorf("%.5s: %s %.100q gives %.300s, want %.300s", line, one.name, one.value, fmt.Sprint(got), one.want)
 			}
 		}
+	}
+}
+
+func TestJavaDecodesARecordFromEachFormat(t *testing.T) {
+	t.Parallel()
+	r := rig.New(t, 1)
+	good := map[string]string{
+		"plain.yaml":   "size: 5\nversion: 1.10\ntimeout: 90s\nnew: 1\n---\n",
+		"aliases.yaml": "\ufeffa: &a {size: 4, timeout: 1m30s}\r\nb: &b 1.10\r\nsize: 5\r\n<<: *a\r\nversion: *b\r\n",
+		"a.json":       "\ufeff" + `{"size": 5, "version": "1.10", "timeout": "PT90S"}`,
+		"a.properties": "size=5\nversion=1.10\ntimeout=90000ms",
+	}
+	bad := map[string]string{"empty": "", "misspelled": "sise: 5", "no-value": "size:", "fraction": "size: 5.5",
+		"endless": "&a {size: 5, a: *a}", "duration": "size: 5\ntimeout: 5"}
+	r.Ctl("apply", rig.Folder(t, good), "--prefix=/values")
+	r.Ctl("apply", rig.Folder(t, bad), "--prefix=/values")
+	output := rig.Shell(t, javaProject(t), "java -XX:TieredStopAtLevel=1 -cp 'lib/*:classes' Probe decode", "ETCDCTL_ENDPOINTS="+r.Member(0).Endpoint())
+	for name := range good {
+		r.Has(output, name+" Pool[size=5, version=1.10, timeout=PT1M30S]")
+	}
+	for name := range bad {
+		r.Has(output, name+" refused")
 	}
 }

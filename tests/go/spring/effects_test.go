@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package applications
+package spring
 
 import (
 	"fmt"
@@ -42,7 +42,8 @@ var effectRoutes = []string{
 }
 
 // The starter must say that a method keeps its value exactly if a run of the method does.
-func (p projects) compareEffectsWithRuns(t *testing.T) {
+func compareEffectsWithRuns(t *testing.T) {
+	t.Parallel()
 	var cases strings.Builder
 	count := 0
 	for _, store := range effectStores {
@@ -80,5 +81,5 @@ func (p projects) compareEffectsWithRuns(t *testing.T) {
 				System.exit(Math.min(wrong, 1));
 			}
 		}`, cases.String(), count), 0o600))
-	rig.Shell(t, project, fmt.Sprintf("export CLASSPATH='.:%s/lib/*'; javac -proc:none -d . Runs.java; java dev.datum.spring.Runs", p.spring))
+	rig.Shell(t, project, fmt.Sprintf("export CLASSPATH='.:%s/lib/*'; javac -proc:none -d . Runs.java; java dev.datum.spring.Runs", springProject(t)))
 }

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package applications
+package spring
 
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -95,9 +93,9 @@ func randomSettings(random *rand.Rand, isYAML, isFirst bool) string {
 }
 
 // A policy with --spring must refuse exactly the folders from which Spring binds no good settings.
-func (p projects) compareSchemaWithBinder(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("DATUM_SEED"), 10, 64)
-	random, count := rand.New(rand.NewPCG(seed, 0)), must.Repetitions(800, 5000)
+func TestASchemaRefusesWhatTheBinderRefuses(t *testing.T) {
+	t.Parallel()
+	random, count := must.Random(t), must.Repetitions(800, 5000)
 	all, stories := rig.Files{}, make([]string, count)
 	for i := range count {
 		// 0: one document. 1: sections. 2: a profile's document. 3: a profile's file.
@@ -122,9 +120,8 @@ func (p projects) compareSchemaWithBinder(t *testing.T) {
 	r, home := rig.New(t, 1), rig.Folder(t, all)
 	r.Ctl("apply", home, "--prefix=/p", "--no-check")
 	refused := r.Ctl("policy", "set", "/p/", "--spring", "--schema="+rig.Folder(t, rig.Files{"s": bindingSchema})+"/s")
-	build(t, p.spring, "Binding.java")
-	for _, libraries := range []string{"lib3", "lib"} {
-		verdicts := rig.Shell(t, p.spring, fmt.Sprintf("java -XX:TieredStopAtLevel=1 -cp '%s/*:.' Binding %s %d", libraries, home, count))
+	for _, libraries := range []string{boot3, boot4} {
+		verdicts := rig.Shell(t, springProject(t), fmt.Sprintf("java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '%s/*:classes' Binding %s %d", libraries, home, count))
 		for i, story := range stories {
 			if isGood := !strings.Contains(refused, fmt.Sprintf(`"/p/%d/`, i)); !strings.Contains(verdicts, fmt.Sprintln("folder", i, isGood)) {
 				t.Errorf("only Datum, and not %s, says %v of %q", libraries, isGood, story)
