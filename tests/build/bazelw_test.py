@@ -118,7 +118,7 @@ class BazelwTest(unittest.TestCase):
             self.assertEqual("bazel-bootstrap" in self.calls("apt-get install")[0], used != "bazel")
 
     def test_jobs_follow_cores_and_memory(self):
-        self.assertRegex(self.settings(), "build --jobs=8\ntest --jobs=12 ")
+        self.assertRegex(self.settings(), "build --jobs=8\ntest --jobs=16 ")
         self.write("sys/fs/cgroup/a/cpu.max", "250000 100000\n")
         self.assertIn("build --jobs=3\n", self.settings())
         self.write("sys/fs/cgroup/a/b/memory.max", f"{2 << 30}\n")

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# maven_test.sh SERVER PROJECT [CLASS RIGHTS_CLASS...]:
+# maven_test.sh SERVER PROJECT CLASS [RIGHTS_CLASS...]:
 # builds the Maven project and runs its main class on three members.
-# If CLASS is given, the main class also runs on one member with TLS, and CLASS runs
+# The main class also runs on one member with TLS, and CLASS runs
 # while members are killed and restarted: once as a user with a password, and once with TLS.
 # Each RIGHTS_CLASS runs with tokens that last 5 seconds.
 set -euo pipefail
@@ -20,10 +20,8 @@ for tool in mvn javac; do
   fi
 done
 
-# The copy has the same folders as the checkout, because the poms refer to ../../proto.
 mkdir -p "$work/root/$project"
 cp -RL "$project/." "$work/root/$project"
-[ ! -d proto/etcd ] || cp -RL proto "$work/root/proto"
 chmod -R u+w "$work/root"
 build_with_cluster
 
@@ -44,7 +42,6 @@ main_class() { # FLAG...
 
 main_class -members 3
 flock --unlock 9
-[ $# -ge 3 ] || exit 0
 main_class -members 1 -tls
 if [ "${DATUM_LONG:-}" = 1 ]; then
   main_class -members 1

@@ -46,7 +46,7 @@ def go_test(
       srcs: the files that go needs. Only for a package outside tests/go.
       paths: environment variables, and the targets whose absolute paths they get.
       data: other files that the tests read.
-      setup: a script that is sourced before the tests.
+      setup: a script that fetches an outside program. It is sourced outside the default tier.
       parallel: how many tests that call t.Parallel run at the same time.
       timeout: as for any test. From a cold cache, each test may wait minutes for the compiler.
       tags: more tags.
@@ -56,12 +56,13 @@ def go_test(
     env = {variable: "$(location %s)" % target for variable, target in paths.items()}
     env["GO_TEST_PATHS"] = " ".join(paths.keys())
     env["GO_TEST_PARALLEL"] = str(parallel)
-    if setup:
-        env["GO_TEST_SETUP"] = "$(location %s)" % setup
     targets = [(name, tier, files + ["--without=" + part for part in further])]
     if further:
         targets.append((name[:-len("test")] + "further_test", "all", further))
     for target, its_tier, parts in targets:
+        its_env = dict(env, DATUM_TIER = its_tier)
+        if setup and its_tier != "default":
+            its_env["GO_TEST_SETUP"] = "$(location %s)" % setup
         native.sh_test(
             name = target,
             size = "large",
@@ -71,6 +72,6 @@ def go_test(
             args = [package] + parts,
             data = srcs + paths.values() + data + ([setup] if setup else []) +
                    ["//tests/lint:go_runner"],
-            env = env,
+            env = its_env,
             tags = tags + TIERS[its_tier] + ["go_test", "no-sandbox", "slow"],
         )

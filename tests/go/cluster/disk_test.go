@@ -3,9 +3,11 @@
 package cluster
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -101,7 +103,11 @@ func TestEachBatchNeedsOneSync(t *testing.T) {
 	cluster := launcher.ForTest(t, 3)
 	ctx := deadline(t, time.Minute)
 	put(t, ctx, cluster, 0, 1)
-	time.Sleep(time.Second) // a new member creates its spare segment in the background, with a sync
+	// A new member flushes its state and creates its spare segment in the background, with syncs.
+	for _, member := range cluster.Members {
+		member.AwaitLog(t, "large values are stored apart")
+		must.Succeed(t, member.WaitIdle(must.Patience))
+	}
 
 	traces := make([]string, len(cluster.Members))
 	var tracers []*exec.Cmd
@@ -109,15 +115,20 @@ func TestEachBatchNeedsOneSync(t *testing.T) {
 		traces[i] = filepath.Join(t.TempDir(), member.Name+".strace")
 		tracer := exec.Command("strace", "-f", "-y", "-e", "trace=fsync,fdatasync,sync_file_range,msync",
 			"-o", traces[i], "-p", strconv.Itoa(member.Pid()))
+		said := must.Return[io.ReadCloser](t)(tracer.StderrPipe())
 		if err := tracer.Start(); err != nil {
 			t.Fatal(err)
 		}
+		if line, err := bufio.NewReader(said).ReadString('\n'); !strings.Contains(line, "attached") {
+			t.Fatal(line, err)
+		}
 		tracers = append(tracers, tracer)
 	}
-	time.Sleep(time.Second)
 	const puts = 100
 	put(t, ctx, cluster, 1, 1+puts)
-	time.Sleep(200 * time.Millisecond)
+	for _, member := range cluster.Members {
+		member.CatchUp(t)
+	}
 	for _, tracer := range tracers {
 		_ = tracer.Process.Signal(syscall.SIGINT)
 		_ = tracer.Wait()

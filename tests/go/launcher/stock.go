@@ -17,6 +17,9 @@ const EtcdVersion = "v3.7.4"
 // "server". Each build has its own go.mod, because in this module Go would choose the newest
 // version. The programs are kept in the user's cache, so each is built once for all tests.
 func Stock(program string) (string, error) {
+	if err := must.OutsideTheDefaultTier("builds a program of etcd"); err != nil {
+		return "", err
+	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err

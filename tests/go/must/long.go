@@ -2,7 +2,10 @@
 
 package must
 
-import "os"
+import (
+	"fmt"
+	"os"
+)
 
 // RunLong reports whether tests run all their repetitions, as in `tools/dev release-check long`.
 func RunLong() bool { return os.Getenv("DATUM_LONG") == "1" }
@@ -14,4 +17,13 @@ func Repetitions[T any](usual, long T) T {
 		return long
 	}
 	return usual
+}
+
+// OutsideTheDefaultTier returns an error in a test of the README's command. That command needs no
+// root and no programs of other projects, also on a machine that has them.
+func OutsideTheDefaultTier(why string) error {
+	if os.Getenv("DATUM_TIER") == "default" {
+		return fmt.Errorf("this test %s, so add it to `further` in its go_test", why)
+	}
+	return nil
 }

@@ -26,6 +26,12 @@ func IsRoot() bool {
 // BeRoot skips the test unless IsRoot. run_go_tests.py knows this message, and accepts no other skip.
 func BeRoot(t testing.TB, because string) {
 	t.Helper()
+	Succeed(t, OutsideTheDefaultTier("needs root"))
+	skipUnlessRoot(t, because)
+}
+
+func skipUnlessRoot(t testing.TB, because string) {
+	t.Helper()
 	if !IsRoot() {
 		t.Skipf("%s is left out: it needs root, because %s", t.Name(), because)
 	}
@@ -37,6 +43,6 @@ func BeAbleToTrace(t testing.TB, scopeMax int) {
 	text, _ := os.ReadFile("/proc/sys/kernel/yama/ptrace_scope")
 	scope := 0
 	if _, _ = fmt.Sscan(string(text), &scope); scope > scopeMax {
-		BeRoot(t, "kernel.yama.ptrace_scope forbids its strace")
+		skipUnlessRoot(t, "kernel.yama.ptrace_scope forbids its strace")
 	}
 }
