@@ -88,11 +88,18 @@ export class Person {
     await within.getByRole("button", { name, exact: true }).click();
   }
 
-  /** Presses a button of the dialog, and waits until that has closed. */
+  /**
+   * Presses a button of the dialog, and waits until that has closed and given the focus back. The
+   * focus moves a moment after the dialog is gone, and would take the next input out of its field.
+   */
   async confirm(name: string): Promise<void> {
-    const open = await this.dialog.elementHandle();
+    const state = await this.dialog.evaluateHandle((dialog) => {
+      const state = { isClosed: false };
+      dialog.addEventListener("focusScope.autoFocusOnUnmount", () => (state.isClosed = true));
+      return state;
+    });
     await this.press(name, this.dialog);
-    await open?.waitForElementState("hidden");
+    await this.page.waitForFunction(({ isClosed }) => isClosed, state, { polling: 10 });
   }
 
   async fill(label: string, text: string): Promise<void> {
@@ -227,6 +234,10 @@ export function scenesOn(
         for (const [index, person] of people.entries()) {
           console.error(person.log.join("\n"));
           await person.picture(`failed-${name.replace(/\W+/g, "-")}-${index}`);
+        }
+        for (const member of cluster.members) {
+          const end = member.log().split("\n").slice(-40).join("\n");
+          console.error(`the end of the log of ${member.name}:\n${end}`);
         }
         throw error;
       } finally {

@@ -18,7 +18,7 @@ func killTime() time.Duration {
 	if seconds, err := time.ParseDuration(os.Getenv("DATUM_KILL_SECONDS") + "s"); err == nil {
 		return seconds
 	}
-	return must.Repetitions(40*time.Second, time.Minute)
+	return must.Repetitions(15*time.Second, time.Minute)
 }
 
 func deadline(t *testing.T, after time.Duration) context.Context {

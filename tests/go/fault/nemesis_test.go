@@ -14,7 +14,7 @@ import (
 // Runs all faults that need no namespaces for one minute. `tools/dev fault` runs them for longer.
 func TestAMinuteOfFaults(t *testing.T) {
 	err := RunNemesis(NemesisOptions{Binary: os.Getenv(launcher.ServerVariable),
-		Length: time.Minute, Seed: uint64(time.Now().UnixNano() % 1_000_000), Local: true,
+		Length: time.Minute, Seed: must.Seed(t), Local: true,
 		Print: t.Logf})
 	if err != nil {
 		t.Fatal(err)
