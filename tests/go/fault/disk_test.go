@@ -195,7 +195,7 @@ func TestAFrozenDisk(t *testing.T) {
 	number := slices.Index(d.Members, leader)
 	began := time.Now()
 	must.Succeed(d.t, rig.disks[number].Freeze())
-	handedOver := must.Context(t)
+	handedOver := within(t, 20*time.Second)
 	for d.leaderOfTheOthers(handedOver, leader) == nil {
 		d.putOnOthers(leader, 1)
 		if handedOver.Err() != nil {

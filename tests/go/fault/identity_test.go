@@ -282,7 +282,7 @@ func TestAServerWhoseLogIsNotReadStillServes(t *testing.T) {
 	}
 	defer client.Close()
 	for _, key := range []string{"a", "b"} {
-		err := untilDone(must.Context(t), func(ctx context.Context) error {
+		err := untilDone(within(t, 20*time.Second), func(ctx context.Context) error {
 			if _, err := client.Put(ctx, key, "1"); err != nil {
 				return err
 			}

@@ -3,9 +3,11 @@
 package restore
 
 import (
+	"context"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -32,15 +34,21 @@ func expectNoAnswers(t *testing.T, member *launcher.Member) {
 	t.Helper()
 	member.AwaitLog(t, "began with other data")
 	client := member.ClientFor(t)
+	// The member leaves the calls unanswered.
+	briefly := func() context.Context {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		t.Cleanup(cancel)
+		return ctx
+	}
 	for _, options := range [][]clientv3.OpOption{nil, {clientv3.WithSerializable()}} {
-		if got, err := client.Get(must.Context(t), "key", options...); err == nil {
+		if got, err := client.Get(briefly(), "key", options...); err == nil {
 			t.Errorf("%s answered %v", member.Name, got)
 		}
 	}
-	if backup, err := client.SnapshotWithVersion(must.Context(t)); err == nil {
+	if backup, err := client.SnapshotWithVersion(briefly()); err == nil {
 		t.Errorf("%s sent a backup of version %s", member.Name, backup.Version)
 	}
-	for response := range client.Watch(must.Context(t), "key", clientv3.WithRev(1)) {
+	for response := range client.Watch(briefly(), "key", clientv3.WithRev(1)) {
 		if len(response.Events) > 0 {
 			t.Errorf("%s sent %v", member.Name, response.Events)
 		}
@@ -48,6 +56,7 @@ func expectNoAnswers(t *testing.T, member *launcher.Member) {
 }
 
 func TestAMemberFromAnotherBackupServesNothing(t *testing.T) {
+	t.Parallel()
 	right, wrong := backupWith(t, "right"), backupWith(t, "wrong")
 	cluster := launcher.WipedForTest(t, 3)
 	for i, backup := range []string{right, right, wrong} {
@@ -80,6 +89,7 @@ func TestAMemberFromAnotherBackupServesNothing(t *testing.T) {
 }
 
 func TestARestoredMemberDoesNotJoinEmptyMembers(t *testing.T) {
+	t.Parallel()
 	backup := backupWith(t, "value")
 	cluster := launcher.WipedForTest(t, 3)
 	restored := cluster.Member(0)
@@ -91,6 +101,7 @@ func TestARestoredMemberDoesNotJoinEmptyMembers(t *testing.T) {
 }
 
 func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
+	t.Parallel()
 	backup := backupWith(t, "value")
 	cluster := launcher.WipedForTest(t, 3)
 	for _, member := range cluster.Members {
@@ -106,6 +117,7 @@ func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
 }
 
 func TestAMemberThatWasRestoredAloneWarns(t *testing.T) {
+	t.Parallel()
 	member := launcher.WipedForTest(t, 3).Member(0)
 	launcher.Datumctl{}.Output(t, "snapshot", "restore", backupWith(t, "value"), "--name="+member.Name,
 		"--data-dir="+member.DataDir(), "--initial-advertise-peer-urls="+member.PeerURL)

@@ -18,6 +18,7 @@ import (
 )
 
 func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
+	t.Parallel()
 	output, err := exec.Command(launcher.ServerBinary(), "--version").Output()
 	must.Succeed(t, err)
 	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
@@ -28,6 +29,7 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 }
 
 func TestANewClusterGetsTheNewestFormat(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	for _, member := range cluster.Members {
 		member.AwaitLog(t, "cluster format in use format=7")
@@ -55,6 +57,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 }
 
 func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
+	t.Parallel()
 	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
 	client, wiped := cluster.Member(0).ClientFor(t), cluster.Member(2)
 	wiped.AwaitLog(t, "cluster format in use format=7")
@@ -102,6 +105,7 @@ func waitForConnections(t *testing.T, member *launcher.Member) {
 }
 
 func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
+	t.Parallel()
 	cluster := stoppedInFormat1(t)
 	first := cluster.Member(0)
 	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-7"), nil, 0o600))
@@ -119,6 +123,7 @@ func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 }
 
 func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
+	t.Parallel()
 	member := launcher.ForTest(t, 1).Member(0)
 	member.Put(t, "key", "value")
 	must.Succeed(t, member.Kill9())

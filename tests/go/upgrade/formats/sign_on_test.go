@@ -16,6 +16,7 @@ import (
 
 // An older member would not know the roles in the command, and would refuse what the others write.
 func TestAnOutsideUserReadsInAnOlderFormatButWritesOnlyAfterTheRaise(t *testing.T) {
+	t.Parallel()
 	pods := issuer.New()
 	t.Cleanup(pods.Close)
 	listener := must.Return[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
