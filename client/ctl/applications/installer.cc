@@ -50,8 +50,12 @@ void WarnOf(const absl::Status& status) {
 }  // namespace
 
 Installer::Installer(const SyncArguments& wanted, const std::string& prefix,
-                     const SyncedFolder* folder)
-    : wanted_(wanted), prefix_(prefix), folder_(*folder), retry_pause_(kFirstRetry) {
+                     const SyncedFolder* folder, const base::Clock* clock)
+    : wanted_(wanted),
+      prefix_(prefix),
+      folder_(*folder),
+      clock_(*clock),
+      retry_pause_(kFirstRetry) {
   report_.set_id(base::EntropySeed());
   report_.set_name(base::AsUtf8(wanted.name.empty() ? DefaultName(wanted) : wanted.name));
   report_.add_prefixes(prefix);

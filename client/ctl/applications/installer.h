@@ -34,8 +34,9 @@ class Installer {
  public:
   using Question = std::function<bool()>;
 
-  // `wanted` and `folder` must outlive this.
-  Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder);
+  // `wanted`, `folder` and `clock` must outlive this.
+  Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder,
+            const base::Clock* clock);
 
   const datum::applications::ReportRequest& report() const { return report_; }
   // Before Take, whose commands may hang. Returns true if it has changed the report.
@@ -82,7 +83,7 @@ class Installer {
   const SyncArguments& wanted_;
   const std::string prefix_;
   const SyncedFolder& folder_;
-  const base::SystemClock clock_;
+  const base::Clock& clock_;
   datum::applications::ReportRequest report_;
   std::vector<std::string> unfit_;
   // Empty if this run has not accepted any, or if the commands change them.

@@ -207,7 +207,8 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   // The reader of the output may end during a trial.
   if (!wanted.once) HandleUnlessIgnored(SIGPIPE, [](int) {});
   const auto delayed = wanted.once ? nullptr : std::make_unique<DelayedSignals>();
-  Installer installer(wanted, prefix, folder.get());
+  const base::SystemClock clock;
+  Installer installer(wanted, prefix, folder.get(), &clock);
   if (wanted.once || folder->HasTrial()) installer.AwaitKilledRun([] { return false; });
   installer.LeaveTrial();
   if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
