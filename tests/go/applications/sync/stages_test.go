@@ -3,9 +3,10 @@
 package sync
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -27,12 +28,16 @@ type synced struct {
 func newSynced(r *rig.Rig, count int) *synced {
 	f := &synced{Rig: r}
 	r.Ctl("put", "/p/a", "old")
-	for i := range count {
-		f.homes = append(f.homes, r.TempDir())
-		f.programs = append(f.programs, f.begin(i))
+	for range count {
+		f.add()
 	}
 	r.AwaitTriers("/p/", count)
 	return f
+}
+
+func (f *synced) add() {
+	f.homes = append(f.homes, f.TempDir())
+	f.programs = append(f.programs, f.begin(len(f.homes)-1))
 }
 
 func (f *synced) begin(i int) *rig.Program {
@@ -142,20 +147,25 @@ func TestAPersonSteersARollout(t *testing.T) {
 
 func TestTheReloadOfAKilledSyncCannotOvertakeTheNextRun(t *testing.T) {
 	t.Parallel()
-	for _, seconds := range []string{"5", "600"} {
-		t.Run(seconds, func(t *testing.T) {
+	for end, timeout := range map[string]string{"by itself": "5m", "by its time limit": "5s"} {
+		t.Run(end, func(t *testing.T) {
 			t.Parallel()
 			r := rig.New(t, 1)
 			r.Write("/p/a", "old")
-			home := t.TempDir()
-			words := []string{"sync", home + "/conf", "--prefix=/p", "--exec-timeout=10s", "--reload=cd " + home +
-				`; a=$(cat conf/a); exec 3>lock; [ $a = old ] || { flock 3; touch busy; sleep ` + seconds + `; }; echo $a >loaded`}
-			first := rig.Start(t, r.Command(words...))
+			home, gate := t.TempDir(), newGate(t)
+			words := []string{"sync", home + "/conf", "--prefix=/p", "--reload=cd " + home +
+				`; a=$(cat conf/a); exec 3>lock; [ $a = old ] || { flock 3; kill -9 $PPID; ` + gate.String() + `; }; echo $a >loaded`}
+			first := rig.Start(t, r.Command(append(words, "--exec-timeout="+timeout)...))
 			r.AwaitTriers("/p/", 1)
 			rollOut(r, "new", "1")
-			must.Happen(t, "the reload", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
+			gate.awaitArrival()
 			first.Kill()
-			r.Ctl(append(words, "--once")...)
+			next := rig.Start(t, r.Command(append(words, "--once")...))
+			if end == "by itself" {
+				next.Await("Waiting for the reload of a killed run")
+				gate.open()
+			}
+			next.Ends(0, "")
 			r.Has(rig.Shell(t, home, "flock -w 30 lock cat loaded"), "old")
 		})
 	}
@@ -163,19 +173,21 @@ func TestTheReloadOfAKilledSyncCannotOvertakeTheNextRun(t *testing.T) {
 
 func TestATrialThatEndsDuringItsCheckIsNotLoaded(t *testing.T) {
 	t.Parallel()
-	r := rig.New(t, 1)
-	r.Write("/p/a", "old")
-	home := t.TempDir()
-	rig.Start(t, r.Command("sync", home+"/conf", "--prefix=/p", "--exec-timeout=5m", "--reload=cd "+home+"; cat conf/a >>loaded",
-		"--check=cd "+home+`; grep -q old "$DATUM_DIR/a" || { touch busy; while [ -e busy ]; do sleep .1; done; }`))
-	r.AwaitTriers("/p/", 1)
-	rollOut(r, "new", "1")
-	must.Happen(t, "the check", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
-	r.Ctl("rollout", "abort", "1")
+	f := newSynced(rig.New(t, 1), 1)
+	home, gate := t.TempDir(), newGate(t)
+	rig.Start(t, f.Command("sync", home+"/conf", "--prefix=/p", "--exec-timeout=5m", "--reload=cd "+home+"; cat conf/a >>loaded",
+		`--check=grep -q old "$DATUM_DIR/a" || `+gate.String()))
+	f.AwaitTriers("/p/", 2)
+	rollOut(f.Rig, "new", "100%", "--bake=1h")
+	gate.awaitArrival()
+	f.allHave("new")
+	f.Ctl("rollout", "abort", "1")
+	// The member tells all canaries at once.
+	f.allHave("old")
 	back := []string{"apply", rig.Folder(t, rig.Files{"a": "old"}), "--prefix=/p", "--wait"}
-	r.Has(r.Says(1, append(back, "--wait-timeout=3s")...), "No answer from sync")
-	must.Succeed(t, os.Remove(home+"/busy"))
-	r.Ctl(back...)
+	f.Has(f.Says(1, append(back, briefly)...), "No answer from sync")
+	gate.open()
+	f.Ctl(back...)
 	if loaded := rig.Shell(t, home, "cat loaded"); loaded != "old" {
 		t.Fatal(loaded)
 	}
@@ -193,6 +205,8 @@ func TestARestoredRolloutWaitsForAPerson(t *testing.T) {
 			if source == "archive" {
 				standby := rig.New(t, 1, "--standby-of=file://"+home+"/archive")
 				f.Ctl("archive", "hand-over")
+				// After a kill during that reload, the next run would repeat it.
+				f.programs[f.reached("new")[0]].Await("Returned to revision")
 				f.allHave("old")
 				standby.Ctl("standby", "promote")
 				f.Rig = standby
@@ -225,9 +239,9 @@ func TestTimeWithoutAQuorumIsNoBakeTime(t *testing.T) {
 	t.Parallel()
 	const bake = 8 * time.Second
 	f := newSynced(rig.New(t, 3), 1)
+	leader := must.Return[*launcher.Member](t)(f.Leader(t.Context()))
 	apply := rollOut(f.Rig, "new", "1", fmt.Sprint("--bake=", bake))
 	apply.Await("on 1 of 1")
-	leader := must.Return[*launcher.Member](t)(f.Leader(t.Context()))
 	for _, member := range f.Members {
 		if member != leader {
 			must.Succeed(t, member.Kill9())
@@ -247,18 +261,20 @@ func TestPoliciesAskForStagesAndLetTheUndoPass(t *testing.T) {
 	audit := t.TempDir() + "/audit"
 	r := rig.New(t, 1, "--audit-log="+audit)
 	ann := r.BecomeRootBesideAnn("readwrite")
-	f := newSynced(r, 2)
+	f := newSynced(r, 1)
 
 	r.Ctl("policy", "set", "/p/", "--approvals=1", "--schema", rig.Folder(t, rig.Files{"s": "not: {const: old}"})+"/s")
 	ann.Ctl("apply", rig.Folder(t, rig.Files{"a": "refused"}), "--prefix=/p", "--propose", "--rollback-on-refusal")
-	rig.SignalAll(f.programs, syscall.SIGSTOP)
+	freeze(f.programs...)
 	approval := rig.Start(t, r.Command("proposal", "approve", "1", "--wait"))
 	approval.Await("written as revision 3")
 	r.Ctl("compaction", "3", "--physical")
-	rig.SignalAll(f.programs, syscall.SIGCONT)
-	approval.Ends(1, "refused by 2 applications. It was rolled back\n")
+	thaw(f.programs...)
+	approval.Ends(1, "refused by 1 application. It was rolled back\n")
 	r.Has(r.Ctl("get", "/p/a")+r.Ctl("history", "/p/a"), "old", "ann (bypassed the review: an automatic undo)")
 
+	f.add()
+	r.AwaitTriers("/p/", 2)
 	r.Ctl("policy", "set", "/p/", "--rollout=1", "--bake=1h")
 	for _, line := range []string{"put /p/a new", "del /p/ --prefix", "put /p/a new --rollout=100%"} {
 		ann.Refused("with --rollout 1", strings.Fields(line)...)
@@ -299,28 +315,25 @@ func TestNoPolicyReplacesOtherStages(t *testing.T) {
 
 func TestTheEndOfATrialBringsNoReplacedValueBack(t *testing.T) {
 	t.Parallel()
-	f := newSynced(rig.New(t, 1), 1)
-	rig.Start(t, f.Command("put", "/p/b", "tried", "--rollout=1")).Await("on 1 of 1")
-	f.Refused("only with the values of a rollout", "apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--wait", "--wait-timeout=5s")
+	f := newSynced(rig.New(t, 1), 2)
+	rig.Start(t, f.Command("put", "/p/b", "tried", "--rollout=zone=0", "--bake=1h")).Await("on 1 of 2")
+	f.Has(f.Says(0, "apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--wait"), "only with the values of a rollout: web@0")
 	rig.SignalAll(f.programs, syscall.SIGTERM)
 	f.programs[0].Ends(0, "")
-	if _, err := os.Stat(f.homes[0] + "/live/b"); err == nil || !slices.Equal(slices.Compact(f.loaded(0)), []string{"old", "new"}) {
-		t.Fatal(err, f.loaded(0))
+	if stays := exists(f.homes[0] + "/live/b"); stays || !slices.Equal(slices.Compact(f.loaded(0)), []string{"old", "new"}) {
+		t.Fatal(stays, f.loaded(0))
 	}
 }
 
 func TestTheNextLeaderMissesAnApplicationThatHasDiedWithItsMember(t *testing.T) {
 	t.Parallel()
 	f := newSynced(rig.New(t, 1), 1)
-	rig.SignalAll(f.programs, syscall.SIGSTOP)
-	before := f.LogIndex()
-	apply := rig.Start(t, f.Command("apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal"))
-	must.Happen(t, "the leader has counted", func() bool { return f.LogIndex() >= before+2 })
-	apply.Kill()
+	freeze(f.programs...)
+	startCountedWait(f.Rig, "apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal").Kill()
 	f.programs[0].Kill()
 	f.KillAll()
 	must.Succeed(t, f.RestartAll())
-	must.Happen(t, "the change is undone", func() bool { return strings.Contains(f.Ctl("get", "/p/a"), "old") })
+	must.Happen(t, "the change is undone", func() bool { values, _ := f.State("/p/"); return values["a"] == "old" })
 }
 
 func TestAWaitHearsWhatACanarySaysAfterItsTrial(t *testing.T) {
@@ -370,50 +383,18 @@ func TestARolloutWaitsForAProgramWithoutACanary(t *testing.T) {
 	follower.Ends(0, "written")
 }
 
+const failsOnceIfBusy = "! rm busy && echo $(cat live/a) >>loaded"
+
 func TestSyncRepeatsTheReloadThatEndsATrial(t *testing.T) {
 	t.Parallel()
-	for name, line := range map[string]string{"good keys": "get /p/a", "refused keys": "put /p/a typo", "no keys": "del /p/a"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := &synced{Rig: rig.New(t, 1), homes: []string{t.TempDir()}}
-			f.Write("/p/a", "old")
-			command := f.Command("sync", "live", "--prefix=/p", "--check", `! grep typo "$DATUM_DIR/a"`,
-				"--reload", "! rm busy && echo $(cat live/a) >>loaded", "--health", "touch busy; false")
-			command.Dir = f.homes[0]
-			rig.Start(t, command)
-			f.AwaitTriers("/p/", 1)
-			f.Ctl(strings.Fields(line)...)
-			rollOut(f.Rig, "sick", "1").Ends(1, "--health has failed")
-			f.allHave("old")
-		})
-	}
-}
-
-func TestProgramsUnderSyncNeedNoNamesAndMaySkipAKnownRevision(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	r.Write("/p/a", "old", "/p/b", "old")
-	for _, name := range []string{"a", "a", "b", "b"} {
-		command := r.Command("sync", "live", "--prefix=/p", "--health", "! grep sick loaded",
-			"--reload", `[ "$(cat revision)" = "$DATUM_REVISION" ] || cp live/`+name+` loaded; echo $DATUM_REVISION >revision`)
-		command.Dir = t.TempDir()
-		rig.Start(t, command)
-	}
-	r.AwaitTriers("/p/", 4)
-	// With one canary, either the sick program has it, or the rollout must wait for that program.
-	for i, name := range []string{"a", "b"} {
-		id := fmt.Sprint(i + 1)
-		put := rig.Start(t, r.Command("put", "/p/"+name, "sick", "--rollout=1", "--bake=1500ms"))
-		must.Happen(t, "the rollout fails or waits", func() bool {
-			if strings.Contains(put.Printed(), "Written") {
-				t.Fatal(put.Printed())
-			}
-			return strings.Contains(put.Printed(), "--health has failed") || strings.Contains(put.Printed(), "no instance of")
-		})
-		if !strings.Contains(put.Printed(), "--health has failed") {
-			r.Ctl("rollout", "abort", id)
-		}
-	}
+	f := &synced{Rig: rig.New(t, 1), homes: []string{t.TempDir()}}
+	f.Write("/p/a", "old")
+	command := f.Command("sync", "live", "--prefix=/p", "--reload", failsOnceIfBusy, "--health", "touch busy; false")
+	command.Dir = f.homes[0]
+	rig.Start(t, command)
+	f.AwaitTriers("/p/", 1)
+	rollOut(f.Rig, "sick", "1").Ends(1, "--health has failed")
+	f.allHave("old")
 }
 
 func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
@@ -421,7 +402,7 @@ func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
 	r := rig.New(t, 1)
 	ann := r.BecomeRootBesideAnn("read")
 	f := newSynced(r, 1)
-	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--check", `while grep new "$DATUM_DIR/a"; do sleep 1; done`, "--exec-timeout=2m"))
+	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep new "$DATUM_DIR/a" || `+newGate(t).String(), "--exec-timeout=5m"))
 	f.AwaitTriers("/p/", 2)
 	rollOut(f.Rig, "new", "zone=0", "--bake=1ms", "--wait").Await("Written")
 	follower := rig.Start(t, ann.Command("rollout", "show", "1", "--wait"))
@@ -440,8 +421,22 @@ func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	rollOut(f.Rig, "odd", "zone=0", "--bake=1ms", "--rollback-on-refusal").Ends(1, "It was rolled back")
 	f.Has(f.Says(1, "rollout", "show", "2", "--wait"), "It was rolled back")
 	// Later waits push those two out.
+	gateway := launcher.Gateway{URL: f.Member(0).ClientURL, Client: http.DefaultClient}
 	for i := range 130 {
-		f.Ctl("apply", rig.Folder(t, rig.Files{"a": fmt.Sprint(i)}), "--prefix=/other", "--wait")
+		var applied struct {
+			Header struct{ Revision json.Number }
+		}
+		must.Succeed(t, gateway.Call(t.Context(), "/datum/v1/apply", launcher.Object{"wait": launcher.Object{"timeout_ms": 60_000},
+			"edits": []launcher.Object{{"key": fmt.Append(nil, "/other/", i)}}}, &applied))
+		must.Happen(t, "the wait ends", func() bool {
+			var answer struct {
+				Outcome struct {
+					IsOver bool `json:"is_over"`
+				}
+			}
+			must.Succeed(t, gateway.Call(t.Context(), "/datum/v1/rollout/outcome", launcher.Object{"revision": applied.Header.Revision}, &answer))
+			return answer.Outcome.IsOver
+		})
 	}
 	f.Ctl("rollout", "show", "1", "--wait")
 	f.Has(f.Says(1, "rollout", "show", "2", "--wait"), "as revision 4, but it was refused, and rolled back as revision 5")
@@ -465,15 +460,10 @@ func TestSyncRepeatsAReloadWithoutACluster(t *testing.T) {
 	f.programs[0].Kill()
 	f.KillAll()
 	rig.Shell(t, f.homes[0], "touch busy")
-	command := exec.Command(launcher.DatumctlBinary(), "sync", "live", "--prefix=/p", "--endpoints="+f.Member(0).Endpoint(),
-		"--reload", "echo >>busy; [ $(wc -l <busy) -gt 3 ] && echo $(cat live/a) >>loaded")
+	command := f.Command("sync", "live", "--prefix=/p", "--dial-timeout=2s", "--command-timeout=5s", "--reload", failsOnceIfBusy)
 	command.Dir = f.homes[0]
-	began := time.Now()
 	rig.Start(t, command)
 	f.allHave("old")
-	if took := time.Since(began); took < (2+4+8)*time.Second {
-		t.Fatalf("three pauses took only %v", took)
-	}
 }
 
 func TestARolloutFitsALimitOfRequests(t *testing.T) {

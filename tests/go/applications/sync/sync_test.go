@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package sync tests `datumctl sync`, and the waits and rollouts that reach its programs.
+// Package sync tests `datumctl sync`, and the waits and rollouts that reach its programs. The rules
+// of the folder, of the commands and of a trial have unit tests in tests/unit/client/ctl/applications.
 package sync
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -75,61 +74,7 @@ func TestSyncKeepsTheLastGoodFiles(t *testing.T) {
 	if got := rig.Shell(t, home, "ls; cat loaded"); got != "conf\nloaded\ngoodunloadablegoodnewnew" {
 		t.Fatal(got)
 	}
-	r.Refused("no end within 50ms", "sync", home+"/slow", "--prefix=/p", "--once", "--check=sleep 600", "--exec-timeout=50ms")
-}
-
-func TestSyncLoadsAChangeThatSomebodyHasAlreadyMadeInItsFolder(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	once := []string{"sync", home + "/conf", "--prefix=/p", "--once", "--reload=cd " + home + "; cat conf/* >>loaded"}
-	r.Write("/p/a", "1")
-	r.Ctl(once...)
-	// As 0.3 has left the folder.
-	rig.Shell(t, home, "rm -f .conf.datum/*.digest")
-	r.Ctl(once...)
-	for _, edit := range []string{"printf 2 >conf/a", "printf 3 >conf/b", "rm conf/a"} {
-		rig.Shell(t, home, edit+"; rm -rf copy; cp -rL conf copy")
-		r.Ctl("apply", home+"/copy", "--prefix=/p", "--prune", "--yes")
-		r.Ctl(once...)
-		r.Ctl(once...)
-	}
-	if got := rig.Shell(t, home, "cat loaded"); got != "12233" {
-		t.Fatal(got)
-	}
-}
-
-func TestSyncFallsBackToTheGoodFilesWithoutEdits(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	r.Write("/p/a", "1", "/p/b", "1")
-	command := r.Command("sync", "live", "--prefix=/p", "--reload=! grep bad live/a && echo $(cat live/*) >>loaded")
-	command.Dir = t.TempDir()
-	rig.Start(t, command)
-	r.AwaitTriers("/p/", 1)
-	for i, edit := range []string{"printf draft >live/b", "printf draft >live/c", "rm live/b"} {
-		rig.Shell(t, command.Dir, edit)
-		r.Refused("--reload has failed", "apply", rig.Folder(t, rig.Files{"a": fmt.Sprint("bad", i)}), "--prefix=/p", "--wait")
-	}
-	if got := rig.Shell(t, command.Dir, "cat loaded"); got != strings.Repeat("11\n", 4) {
-		t.Fatal(got)
-	}
-}
-
-func TestSyncFallsBackWithWhatAnOwedReloadHasWritten(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	for _, value := range []string{"1", "2"} {
-		r.Write("/p/a", value)
-		r.Ctl("sync", home+"/live", "--prefix=/p", "--once")
-	}
-	command := r.Command("sync", "live", "--prefix=/p", "--reload=! grep bad live/a && { [ -e ran ] || touch ran live/made; }")
-	command.Dir = home
-	rig.Start(t, command)
-	r.AwaitTriers("/p/", 1)
-	r.Refused("--reload has failed", "apply", rig.Folder(t, rig.Files{"a": "bad"}), "--prefix=/p", "--wait")
-	r.FolderHolds(home+"/live", rig.Files{"a": "2", "made": ""})
+	r.Has(r.Says(1, "sync", home+"/slow", "--prefix=/p", "--once", "--check=sleep 600", "--exec-timeout=50ms"), "no end within 50ms")
 }
 
 func TestSyncOnceDiesWithoutAReader(t *testing.T) {
@@ -166,139 +111,6 @@ func TestSyncPrintsAgainForTheNextReaderOfItsPipe(t *testing.T) {
 	r.Has(string(must.Return[[]byte](t)(io.ReadAll(second))), "Switched to revision 3")
 }
 
-func TestSyncAcceptsNoFilesThatItsProgramHasNotLoaded(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	once := []string{"sync", home + "/conf", "--prefix=/p", "--once"}
-	reloading := append(slices.Clone(once), "--reload=cd "+home+"; cat conf/a >>loaded; [ ! -e down ]")
-	for _, value := range []string{"1", "2"} {
-		r.Write("/p/a", value)
-		r.Ctl(once...)
-	}
-	r.Ctl(reloading...)
-	rig.Shell(t, home, "touch down")
-	r.Write("/p/a", "3")
-	r.Refused("--reload", reloading...)
-	r.Write("/p/a", "2")
-	r.Refused("--reload", reloading...)
-	rig.Shell(t, home, "rm down")
-	r.Ctl(reloading...)
-	r.Ctl(reloading...)
-	if got := rig.Shell(t, home, "cat loaded"); got != "23222" {
-		t.Fatal(got)
-	}
-}
-
-func TestAReaderOfASyncedFolderSeesWholeRevisions(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	link := t.TempDir() + "/conf"
-	r.Write("/p/a", "0", "/p/z", "0")
-	rig.Start(t, r.Command("sync", link, "--prefix=/p")).Await("Switched")
-	for i := range 30 {
-		next := fmt.Sprint(i + 1)
-		r.Write("/p/a", next, "/p/z", next)
-		must.Happen(t, "the switch", func() bool {
-			seen := rig.FilesIn(t, must.Return[string](t)(filepath.EvalSymlinks(link)))
-			if len(seen) != 2 || seen["a"] != seen["z"] {
-				t.Fatalf("%q", seen)
-			}
-			return seen["a"] == next
-		})
-	}
-	if versions, _ := filepath.Glob(filepath.Dir(link) + "/.conf.datum/*-*"); len(versions) != 2 {
-		t.Fatalf("%q", versions)
-	}
-}
-
-// Traefik and others reload by themselves. inotify stays on the folder that they have found first.
-func TestAWatcherOfASyncedFolderHearsEachChange(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	link := t.TempDir() + "/conf"
-	r.Write("/p/a", "0", "/p/inner/a", "0")
-	rig.Start(t, r.Command("sync", link, "--prefix=/p", "--check", `! grep bad "$DATUM_DIR/a"`)).Await("Switched")
-	r.AwaitApplications("/p/", 1)
-	seen := make(chan string, 10_000)
-	for _, watched := range []string{link, link + "/inner"} {
-		descriptor := must.Return[int](t)(syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK))
-		must.Return[int](t)(syscall.InotifyAddWatch(descriptor, watched, syscall.IN_MODIFY|syscall.IN_MOVE_SELF|syscall.IN_DELETE))
-		events := os.NewFile(uintptr(descriptor), "inotify")
-		t.Cleanup(func() { events.Close() })
-		go func() {
-			all := make([]byte, 1<<16)
-			for size, _ := events.Read(all); size > 0; size, _ = events.Read(all) {
-				for rest := all[:size]; len(rest) > 0; {
-					// Like fsnotify, it gives up a folder that has moved. Like viper, it ends if a file is deleted.
-					if binary.NativeEndian.Uint32(rest[4:])&(syscall.IN_MOVE_SELF|syscall.IN_DELETE) != 0 {
-						return
-					}
-					rest = rest[syscall.SizeofInotifyEvent+binary.NativeEndian.Uint32(rest[12:]):]
-				}
-				content, _ := os.ReadFile(watched + "/a")
-				seen <- watched + string(content)
-			}
-		}()
-	}
-	heard := map[string]bool{}
-	for i := range 5 {
-		next := fmt.Sprint(i + 1)
-		r.Refused("--check", "apply", rig.Folder(t, rig.Files{"a": "bad"}), "--prefix=/p", "--wait")
-		r.Ctl("apply", rig.Folder(t, rig.Files{"a": next, "inner/a": next}), "--prefix=/p", "--wait")
-		must.Happen(t, "both watchers read "+next, func() bool {
-			for len(seen) > 0 {
-				heard[<-seen] = true
-			}
-			return heard[link+next] && heard[link+"/inner"+next]
-		})
-	}
-	if heard[link+"bad"] {
-		t.Fatal("a watcher has read a refused file")
-	}
-}
-
-func TestNoFolderKeepsRefusedFilesOrLosesWhatTheCheckHasMade(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	once := []string{"sync", home + "/conf", "--prefix=/p", "--once", "--check",
-		`cd "$DATUM_DIR" && ! grep -r bad . && echo "$DATUM_DIR" >where && ln -s nowhere link && chmod 750 .`}
-	var found []string
-	// A name changes between a file and a folder while the folders take turns.
-	for _, name := range []string{"a", "a", "a/b", "a/b", "a", "c"} {
-		r.Ctl("del", "/p/", "--prefix")
-		r.Write("/p/"+name, "good")
-		r.Ctl(once...)
-		found = append(found, must.Return[string](t)(filepath.EvalSymlinks(home+"/conf")))
-		if got := rig.Shell(t, home, `cd conf; stat -c %a .; find . -type f | sort; cat "$(cat where)/`+name+`"`); got != "750\n./"+name+"\n./where\ngood" {
-			t.Fatalf("%s: %q", name, got)
-		}
-		r.Write("/p/"+name, "bad")
-		r.Refused("--check", once...)
-		if got := rig.Shell(t, home, "grep -r bad "+strings.Join(found, " ")+" || true"); got != "" {
-			t.Fatalf("a program that has resolved the link can read %s", got)
-		}
-		if got := rig.Shell(t, home, "find .conf.datum -type f"); strings.Count(got, "\n") > 4 {
-			t.Fatalf("%s are more than two copies of two files", got)
-		}
-	}
-}
-
-func TestSyncReplacesAFolderThatWasDeleted(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	home := t.TempDir()
-	must.Succeed(t, os.Mkdir(home+"/conf", 0o710))
-	r.Write("/p/a", "0")
-	rig.Start(t, r.Command("sync", home+"/conf", "--prefix=/p")).Await("Switched")
-	r.AwaitApplications("/p/", 1)
-	rig.Shell(t, home, "rm -r conf .conf.datum")
-	r.Ctl("apply", rig.Folder(t, rig.Files{"a": "1"}), "--prefix=/p", "--wait")
-	r.Has(rig.Shell(t, home, "stat -c %a conf/..; cat conf/a"), "710\n1")
-	r.Refused("another `datumctl sync`", "sync", home+"/conf", "--prefix=/p")
-}
-
 func TestACompactionHidesNoApplicationThatLags(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
@@ -312,7 +124,7 @@ func TestACompactionHidesNoApplicationThatLags(t *testing.T) {
 	hanging := rig.Start(t, r.Command("sync", home+"/p", "--prefix=/p"))
 	hanging.Await("Switched")
 	counts("current", 1)
-	rig.SignalAll([]*rig.Program{hanging}, syscall.SIGSTOP)
+	freeze(hanging)
 	r.Write("/p/a", "1")
 	r.Write("/other", "1")
 	r.Ctl("compaction", "4")
@@ -327,12 +139,12 @@ func TestACompactionHidesNoApplicationThatLags(t *testing.T) {
 func TestAProgramThatAReloadStartsOutlivesItsOutput(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
-	home := t.TempDir()
+	home, gate := t.TempDir(), newGate(t)
 	r.Write("/p/a", "0")
 	r.Ctl("sync", home+"/conf", "--prefix=/p", "--once", "--reload",
-		"cd "+home+"; (for i in $(seq 900); do [ -e go ] || sleep 0.1; done; seq 100000 && touch lives) &")
-	rig.Shell(t, home, "touch go")
-	must.Happen(t, "the program goes on", func() bool { _, err := os.Stat(home + "/lives"); return err == nil })
+		"cd "+home+"; ("+gate.String()+"; seq 100000 && touch lives) &")
+	gate.open()
+	must.Happen(t, "the program goes on", func() bool { return exists(home + "/lives") })
 }
 
 func TestWaitConcernsOnlyTheFollowersOfChangedKeysAndKeepsToRights(t *testing.T) {
@@ -347,10 +159,10 @@ func TestWaitConcernsOnlyTheFollowersOfChangedKeysAndKeepsToRights(t *testing.T)
 	r.Flags = []string{root}
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--name=wide\x1b", "--check", `cd "$DATUM_DIR"; cat password; ! grep bad eu/a`))
 	frozen := rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/us", "--name=us"))
-	r.AwaitApplications("/p/", 2)
-	rig.SignalAll([]*rig.Program{frozen}, syscall.SIGSTOP)
+	r.AwaitTriers("/p/", 2)
+	freeze(frozen)
 	r.Has(r.Ctl("apply", rig.Folder(t, rig.Files{"eu/a": "2", "us/a": "1"}), "--prefix=/p", "--wait"), "accepted by 1 application\n")
-	r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"a": "2"}), "--prefix=/p/us", "--rollback-on-refusal", "--wait-timeout=100ms"),
+	r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"a": "2"}), "--prefix=/p/us", "--rollback-on-refusal", briefly),
 		"No answer from us (root at ", "The change stays")
 
 	r.Flags = []string{eu}
@@ -368,15 +180,15 @@ func TestAChangeThatHasNotArrivedIsNotCalledAccepted(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "good")
-	follower := []*rig.Program{rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p"))}
-	follower[0].Await("Switched")
+	follower := rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p"))
+	follower.Await("Switched")
 	r.AwaitApplications("/p/", 1)
 	r.Refused("cannot write a/b", "apply", rig.Folder(t, rig.Files{"a/b": "1"}), "--prefix=/p", "--rollback-on-refusal")
-	rig.SignalAll(follower, syscall.SIGSTOP)
+	freeze(follower)
 	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "never seen"}), "--prefix=/p", "--wait"))
 	apply.Await("Written")
 	r.Write("/p/a", "later")
-	rig.SignalAll(follower, syscall.SIGCONT)
+	thaw(follower)
 	apply.Await(`Error: somebody has changed 1 key ("/p/a") again`)
 }
 
@@ -427,22 +239,6 @@ func TestReportsAreBoundedAndStayOutOfTheLog(t *testing.T) {
 	}
 }
 
-func TestSyncDatesEachChangeInALaterSecond(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	link := t.TempDir() + "/conf"
-	last := int64(0)
-	for i := range 5 {
-		r.Write("/p/a", fmt.Sprint(i))
-		r.Ctl("sync", link, "--prefix=/p", "--once")
-		second := must.Return[os.FileInfo](t)(os.Stat(link + "/a")).ModTime().Unix()
-		if second <= last {
-			t.Fatalf("change %d has the time %d, after %d", i, second, last)
-		}
-		last = second
-	}
-}
-
 func TestAnApplicationLagsBehindACompactedDelete(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
@@ -455,61 +251,9 @@ func TestAnApplicationLagsBehindACompactedDelete(t *testing.T) {
 	}
 	running := rig.Start(t, r.Command("sync", t.TempDir()+"/conf", "--prefix=/p"))
 	counts("current")
-	rig.SignalAll([]*rig.Program{running}, syscall.SIGSTOP)
+	freeze(running)
 	r.Ctl("del", "/p/b")
 	r.Write("/other", "")
 	r.Compact()
 	counts("lagging")
-}
-
-// fsnotify drops the watch of a file that is renamed, under any of its names.
-func TestSyncRenamesNoFileThatIsInUse(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	link := t.TempDir() + "/conf"
-	r.Write("/p/a", "good")
-	rig.Start(t, r.Command("sync", link, "--prefix=/p", "--check", `! grep bad "$DATUM_DIR/a"`)).Await("Switched")
-	r.AwaitApplications("/p/", 1)
-	isQuiet := watchFor(t, link+"/a", syscall.IN_MOVE_SELF)
-	r.Refused("--check has failed", "apply", rig.Folder(t, rig.Files{"a": "bad"}), "--prefix=/p", "--wait")
-	must.Happen(t, "the refused file is gone", func() bool { return rig.Shell(t, link, "grep -rs bad .. || true") == "" })
-	r.Ctl("apply", rig.Folder(t, rig.Files{"a": "better"}), "--prefix=/p", "--wait")
-	isQuiet()
-}
-
-func TestARefusalOfSyncDeletesNothingAndOutlastsARestart(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	link := t.TempDir() + "/conf"
-	once := func(code int, flags ...string) {
-		t.Helper()
-		r.Says(code, append([]string{"sync", link, "--prefix=/p", "--once"}, flags...)...)
-	}
-	r.Write("/p/a", "first", "/p/b", "")
-	once(0)
-	isQuiet := watchFor(t, link, syscall.IN_DELETE)
-	r.Write("/p/a", "good")
-	once(0)
-	r.Ctl("del", "/p/a")
-	once(1, "--check", `test -f "$DATUM_DIR/a"`)
-	isQuiet()
-
-	r.Write("/p/a", "bad")
-	once(1, "--reload", `! grep bad "$DATUM_DIR/a"`)
-	once(1)
-	r.FolderHolds(link, rig.Files{"a": "good", "b": ""})
-	once(0, "--reload", "true")
-}
-
-// watchFor returns a check that none of these events has happened.
-func watchFor(t *testing.T, path string, mask uint32) func() {
-	events := must.Return[int](t)(syscall.InotifyInit1(syscall.IN_NONBLOCK | syscall.IN_CLOEXEC))
-	t.Cleanup(func() { syscall.Close(events) })
-	must.Return[int](t)(syscall.InotifyAddWatch(events, path, mask))
-	return func() {
-		t.Helper()
-		if _, err := syscall.Read(events, make([]byte, 4096)); err != syscall.EAGAIN {
-			t.Errorf("the watch of %s has got an event: %v", path, err)
-		}
-	}
 }

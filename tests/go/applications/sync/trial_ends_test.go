@@ -6,7 +6,6 @@ package sync
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,6 +23,7 @@ func TestCanariesOutlastTheirLimitOfRequests(t *testing.T) {
 			r := rig.New(t, 1)
 			r.Write("/p/a", "1", "/p/b", "1")
 			f := &synced{Rig: r}
+			// With fewer, the reads are not refused often enough in a row.
 			for range 10 {
 				command := r.Command("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a live/b) >>loaded")
 				command.Dir = t.TempDir()
@@ -57,34 +57,11 @@ func TestCanariesOutlastTheirLimitOfRequests(t *testing.T) {
 	}
 }
 
-// The health check is busy while the first rollout ends and the second begins.
-func TestARefusedTrialFallsBackToTheRolloutBeforeIt(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	r.Write("/p/a", "1", "/p/b", "1")
-	gate := t.TempDir()
-	command := r.Command("sync", "live", "--prefix=/p", "--exec-timeout=5m",
-		"--reload=grep -q 1 live/b && echo $(cat live/a) >>loaded", "--health=echo busy >>loaded; while [ -e "+gate+" ]; do sleep .1; done")
-	command.Dir = t.TempDir()
-	f := &synced{Rig: r, homes: []string{command.Dir}}
-	canary := rig.Start(t, command)
-	r.AwaitTriers("/p/", 1)
-	rollOut(r, "2", "1", "--bake=1h")
-	f.allHave("busy")
-	rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"b": "2"}), "--prefix=/p", "--rollout=1", "--bake=1h")).Await("take part in rollout 1")
-	r.Ctl("rollout", "promote", "1")
-	must.Happen(t, "the second rollout has its canary", func() bool { return strings.Contains(r.Ctl("rollout", "show", "2"), "sync-") })
-	must.Succeed(t, os.Remove(gate))
-	canary.Await("Refused rollout 2")
-	if loaded := f.loaded(0); slices.Contains(loaded[1:], "1") {
-		t.Errorf("the program has loaded %v", loaded)
-	}
-}
-
 func TestACanaryLeavesItsTrialWhenItsTerminalCloses(t *testing.T) {
 	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGHUP, syscall.SIGQUIT} {
 		t.Run(signal.String(), func(t *testing.T) {
+			t.Parallel()
 			r := rig.New(t, 1)
 			r.Write("/p/a", "1")
 			command := r.CommandWithSignals("sync", "live", "--prefix=/p", "--reload=echo $(cat live/a) >>loaded")

@@ -3,8 +3,7 @@
 package sync
 
 import (
-	"os"
-	"os/exec"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,9 +15,9 @@ import (
 	"datum.dev/tests/must"
 )
 
-// refusesWhenOpen is a check that accepts only the value "good" of the key a, and hangs until the gate exists.
-func refusesWhenOpen(gate string) string {
-	return `--check=grep -q good "$DATUM_DIR/a" || { until [ -e ` + gate + ` ]; do sleep .1; done; false; }`
+// refusesWhenOpen is a check that accepts only the value "good" of the key a. It refuses others behind the gate.
+func refusesWhenOpen(g gate) string {
+	return `--check=grep -q good "$DATUM_DIR/a" || { ` + g.String() + `; false; }`
 }
 
 func TestAnApplicationThatNeverHadKeysFailsNoUnchangedApply(t *testing.T) {
@@ -37,19 +36,19 @@ func TestASecondRunWaitsForACompactedDelete(t *testing.T) {
 	r := rig.New(t, 1)
 	r.Write("/p/shop/a", "1", "/p/edge/a", "1")
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/shop", "--name=shop"))
-	edge := []*rig.Program{rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/edge", "--name=edge"))}
+	edge := rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/edge", "--name=edge"))
 	r.AwaitTriers("/p/", 2)
 	r.Ctl("apply", rig.Folder(t, rig.Files{"edge/b": "1"}), "--prefix=/p", "--wait")
-	rig.SignalAll(edge, syscall.SIGSTOP)
+	freeze(edge)
 	r.Ctl("del", "/p/edge/b")
 	r.Write("/other", "")
 	r.Compact()
 	again := []string{"apply", rig.Folder(t, rig.Files{"shop/a": "1", "edge/a": "1"}), "--prefix=/p", "--prune", "--wait"}
-	r.Has(r.Says(1, append(again, "--wait-timeout=2s")...), "No answer from edge")
+	r.Has(r.Says(1, append(again, briefly)...), "No answer from edge")
 	for _, pattern := range []string{"edge/", "edge/*", "edge/**"} {
 		r.Ctl(append(again, "--exclude="+pattern)...)
 	}
-	rig.SignalAll(edge, syscall.SIGCONT)
+	thaw(edge)
 	r.Has(r.Says(0, again...), "accepted by 2 applications")
 }
 
@@ -71,13 +70,14 @@ func TestASecondRunTellsAnEmptiedPrefixFromANewOne(t *testing.T) {
 	r.Has(r.Says(1, again...), "Refused by emptied", "refused by 1 application")
 
 	r.Write("/p/busy/a", "1")
-	gate := t.TempDir()
-	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/busy", "--name=busy", "--exec-timeout=5m", "--reload=while [ -e "+gate+" ]; do sleep .1; done"))
+	gate := newGate(t)
+	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/busy", "--name=busy", "--exec-timeout=5m", "--reload="+gate.String()))
+	gate.awaitArrival()
 	r.AwaitApplications("/p/", 3)
 	r.Ctl("del", "/p/busy/a")
 	r.Write("/other", "")
 	r.Compact()
-	r.Has(r.Says(1, append(again, "--exclude=emptied/", "--wait-timeout=2s")...), "No answer from busy")
+	r.Has(r.Says(1, append(again, "--exclude=emptied/", briefly)...), "No answer from busy")
 }
 
 func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
@@ -90,7 +90,7 @@ func TestASecondRunWaitsForThePrefixOfAMemberThatAnswersLate(t *testing.T) {
 	}
 	edge := at(late, "sync", t.TempDir(), "--prefix=/p/edge", "--name=edge")
 	r.AwaitTriers("/p/", 1)
-	rig.SignalAll([]*rig.Program{edge}, syscall.SIGSTOP)
+	freeze(edge)
 	r.Ctl("del", "/p/edge/b")
 	other := r.Members[slices.IndexFunc(r.Members, func(one *launcher.Member) bool { return one != late })]
 	must.Succeed(t, late.Pause())
@@ -104,8 +104,8 @@ func TestASecondRunOutlastsACompaction(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/slow/a", "1", "/p/late/a", "1")
-	gate := t.TempDir()
-	check := "--check=until [ -e " + gate + "/open ]; do sleep .1; done"
+	gate := newGate(t)
+	check := "--check=" + gate.String()
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/slow", "--exec-timeout=5m", check))
 	r.AwaitApplications("/p/", 1)
 	again := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"slow/a": "1", "late/a": "1"}), "--prefix=/p", "--prune",
@@ -115,9 +115,8 @@ func TestASecondRunOutlastsACompaction(t *testing.T) {
 	r.Compact()
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/late", "--exec-timeout=5m", check))
 	r.AwaitApplications("/p/", 2)
-	// The command lists the applications at least twice a second.
-	time.Sleep(time.Second)
-	must.Succeed(t, os.WriteFile(gate+"/open", nil, 0o600))
+	awaitListing(r)
+	gate.open()
 	again.Await("accepted by 2 applications")
 }
 
@@ -152,7 +151,7 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 			if name == "lease" {
 				r.Ctl("put", "/p/a", "good", "--lease", strings.Fields(r.Ctl("lease", "grant", "3600"))[1])
 			}
-			gate := t.TempDir() + "/open"
+			gate := newGate(t)
 			rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate))).Await("Switched")
 			r.AwaitTriers("/p/", 1)
 			words := []string{"apply", rig.Folder(t, bad), "--prefix=/p", "--prune", "--rollback-on-refusal", "--wait-timeout=5m"}
@@ -161,10 +160,10 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 			second := rig.Start(t, r.Command(words...))
 			second.Await("Nothing was written")
 			// So it misses the refusal.
-			rig.SignalAll([]*rig.Program{second}, syscall.SIGSTOP)
-			must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+			freeze(second)
+			gate.open()
 			first.Await("It was rolled back")
-			rig.SignalAll([]*rig.Program{second}, syscall.SIGCONT)
+			thaw(second)
 			second.Await(`somebody has changed 1 key ("/p/a") again`)
 		})
 	}
@@ -191,8 +190,8 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 				r.Write("/other", "")
 				r.Compact()
 			}
-			gate := t.TempDir()
-			slow := "--check=while [ -e " + gate + " ]; do sleep .1; done"
+			gate := newGate(t)
+			slow := "--check=" + gate.String()
 			prefixes := []string{"--prefix=/p/x", "--prefix=/p/y"}
 			isLate := strings.Contains(kind, "late")
 			if isLate {
@@ -215,13 +214,12 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 				r.AwaitApplications("/p/", 2)
 				if strings.Contains(kind, "leaves") {
 					r.AwaitTriers("/p/x/", 1)
-					// The command lists the applications at least twice a second.
-					time.Sleep(5 * time.Second)
+					awaitListing(r)
 					late.Kill()
 				}
 			}
 			r.Write("/p/unread", "2")
-			must.Succeed(t, os.Remove(gate))
+			gate.open()
 			second.Ends(1, "accepted by")
 			second.Await(`somebody has changed 1 key ("/p/x/a") again`)
 		})
@@ -232,8 +230,8 @@ func TestASecondRunFindsTheUndoOfTheClusterBetweenTwoCompactions(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/x/a", "good", "/p/x/b", "1", "/p/y/a", "1")
-	refusal, slow := t.TempDir()+"/open", t.TempDir()
-	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/y", "--exec-timeout=5m", "--check=while [ -e "+slow+" ]; do sleep .1; done"))
+	refusal, slow := newGate(t), newGate(t)
+	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/y", "--exec-timeout=5m", "--check="+slow.String()))
 	r.AwaitApplications("/p/", 1)
 	apply := []string{"apply", rig.Folder(t, rig.Files{"x/b": "1", "y/a": "2"}), "--prefix=/p", "--prune", "--rollback-on-refusal", "--wait-timeout=5m"}
 	first := rig.Start(t, r.Command(apply...))
@@ -244,14 +242,14 @@ func TestASecondRunFindsTheUndoOfTheClusterBetweenTwoCompactions(t *testing.T) {
 	r.AwaitApplications("/p/", 2)
 	second := rig.Start(t, r.Command(apply...))
 	second.Await("Nothing was written")
-	rig.SignalAll([]*rig.Program{second}, syscall.SIGSTOP)
-	must.Succeed(t, os.WriteFile(refusal, nil, 0o600))
+	freeze(second)
+	refusal.open()
 	first.Await("Rolled back as")
-	must.Succeed(t, os.Remove(slow))
+	slow.open()
 	first.Await("It was rolled back")
 	r.Write("/p/x/new", "")
 	r.Compact()
-	rig.SignalAll([]*rig.Program{second}, syscall.SIGCONT)
+	thaw(second)
 	second.Await(`somebody has changed 2 keys ("/p/x/a", "/p/y/a") again`)
 }
 
@@ -259,7 +257,7 @@ func TestANewKeyIsNoUndoneDelete(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "good", "/p/b", "1")
-	gate := t.TempDir() + "/open"
+	gate := newGate(t)
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate)))
 	r.AwaitTriers("/p/", 1)
 	r.Ctl("del", "/p/a")
@@ -268,7 +266,7 @@ func TestANewKeyIsNoUndoneDelete(t *testing.T) {
 	mend := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "good", "b": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=5m"))
 	mend.Await("Written")
 	r.Write("/p/instance", "up")
-	must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+	gate.open()
 	mend.Ends(0, "accepted by")
 }
 
@@ -280,19 +278,19 @@ func TestAWaitNoticesAnotherWriteWithItsNumber(t *testing.T) {
 			r := rig.New(t, 1)
 			r.Write("/p/a", "old")
 			_, backup := r.Backup()
-			gate := t.TempDir() + "/open"
-			check := `--check=! grep -q mine "$DATUM_DIR/a" || until [ -e ` + gate + ` ]; do sleep .1; done; ! grep refused "$DATUM_DIR/a"`
+			gate := newGate(t)
+			check := `--check=! grep -q mine "$DATUM_DIR/a" || ` + gate.String() + `; ! grep refused "$DATUM_DIR/a"`
 			rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", check))
 			r.AwaitTriers("/p/", 1)
 			apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "mine"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
 			apply.Await("Written as revision 3")
-			rig.SignalAll([]*rig.Program{apply}, syscall.SIGSTOP)
+			freeze(apply)
 			r.KillAll()
-			must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+			gate.open()
 			r.Restore(backup)
 			r.Ctl("put", "/p/a", theirs)
 			r.Ctl("limit", "set", "slow", "--prefix=/p/", "--requests=1")
-			rig.SignalAll([]*rig.Program{apply}, syscall.SIGCONT)
+			thaw(apply)
 			apply.Ends(1, "the cluster was restored")
 			r.Ctl("limit", "remove", "slow")
 			r.Has(r.Ctl("get", "/p/a"), theirs)
@@ -307,19 +305,19 @@ func TestAWaitNeedsTheReturnOfEachCanary(t *testing.T) {
 			t.Parallel()
 			r := rig.New(t, 1)
 			r.Write("/p/a", "old")
-			gate := t.TempDir()
-			hangs := hook + `=grep -q old "$DATUM_DIR/a" || { touch ` + gate + `/hangs; until [ -e ` + gate + `/open ]; do sleep .1; done; }`
+			gate := newGate(t)
+			hangs := hook + `=grep -q old "$DATUM_DIR/a" || ` + gate.String()
 			for range 2 {
 				rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", hangs))
 			}
 			r.AwaitTriers("/p/", 2)
 			apply := rollOut(r, "new", "1")
-			must.Happen(t, "the canary hangs", func() bool { _, err := os.Stat(gate + "/hangs"); return err == nil })
+			gate.awaitArrival()
 			r.Ctl("rollout", "abort", "1")
 			apply.Ends(1, "")
 			back := []string{"apply", rig.Folder(t, rig.Files{"a": "old"}), "--prefix=/p", "--wait"}
-			r.Has(r.Says(1, append(back, "--wait-timeout=2s")...), "No answer from sync")
-			must.Succeed(t, os.WriteFile(gate+"/open", nil, 0o600))
+			r.Has(r.Says(1, append(back, briefly)...), "No answer from sync")
+			gate.open()
 			r.Has(r.Says(0, back...), "accepted by 2 applications")
 		})
 	}
@@ -331,11 +329,11 @@ func TestAWaitNeedsTheReturnOfACanaryThatNeverReportedItsTrial(t *testing.T) {
 	r.Write("/p/a", "old")
 	canary := rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p"))
 	r.AwaitTriers("/p/", 1)
-	rig.SignalAll([]*rig.Program{canary}, syscall.SIGSTOP)
+	freeze(canary)
 	rollOut(r, "new", "1", "--health-timeout=5s").Ends(1, "no sign of health")
 	back := []string{"apply", rig.Folder(t, rig.Files{"a": "old"}), "--prefix=/p", "--wait"}
-	r.Has(r.Says(1, append(back, "--wait-timeout=2s")...), "No answer from sync")
-	rig.SignalAll([]*rig.Program{canary}, syscall.SIGCONT)
+	r.Has(r.Says(1, append(back, briefly)...), "No answer from sync")
+	thaw(canary)
 	r.Has(r.Says(0, back...), "accepted by 1 application")
 }
 
@@ -343,34 +341,33 @@ func TestACompactedDeleteNeedsTheReturnOfACanary(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/x/a", "old", "/p/b", "1")
-	gate := t.TempDir()
-	hangs := `--reload=grep -q old "$DATUM_DIR/a" || { touch ` + gate + `/hangs; while [ -e ` + gate + ` ]; do sleep .1; done; }`
+	gate := newGate(t)
+	hangs := `--reload=grep -q old "$DATUM_DIR/a" || ` + gate.String()
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/x", "--exec-timeout=5m", hangs))
 	r.AwaitTriers("/p/", 1)
 	apply := rig.Start(t, r.Command("put", "/p/x/a", "new", "--rollout=1"))
-	must.Happen(t, "the canary hangs", func() bool { _, err := os.Stat(gate + "/hangs"); return err == nil })
+	gate.awaitArrival()
 	r.Ctl("rollout", "abort", "1")
 	apply.Ends(1, "")
 	r.Ctl("del", "/p/x/a")
 	r.Write("/other", "")
 	r.Compact()
-	r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"b": "1"}), "--prefix=/p", "--prune", "--wait", "--wait-timeout=2s"), "No answer from sync")
+	r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"b": "1"}), "--prefix=/p", "--prune", "--wait", briefly), "No answer from sync")
 }
 
 func TestAnAcceptanceCountsWhileTheApplicationLoadsATrial(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "old", "/p/b", "old")
-	gates := t.TempDir()
-	reload := `--reload=until [ -e "` + gates + `/$(cat "$DATUM_DIR/a" "$DATUM_DIR/b")" ] || [ ! -e ` + gates + ` ]; do sleep .1; done`
-	must.Succeed(t, os.WriteFile(gates+"/oldold", nil, 0o600))
+	change, trial := newGate(t), newGate(t)
+	reload := fmt.Sprintf(`--reload=case $(cat "$DATUM_DIR/a" "$DATUM_DIR/b") in oldold) ;; oldnew) %v;; *) %v;; esac`, change, trial)
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", reload))
 	r.AwaitTriers("/p/", 1)
-	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"b": "new"}), "--prefix=/p", "--wait", "--wait-timeout=20s"))
-	apply.Await("Written")
+	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"b": "new"}), "--prefix=/p", "--wait"))
+	change.awaitArrival()
 	rollOut(r, "new", "1").Await("ollout 1")
 	must.Happen(t, "the choice", func() bool { return strings.Contains(r.Ctl("rollout", "show", "1"), "sync@") })
-	must.Succeed(t, os.WriteFile(gates+"/oldnew", nil, 0o600))
+	change.open()
 	apply.Ends(0, "accepted by")
 }
 
@@ -378,36 +375,35 @@ func TestAnExcludedKeyMayReturnDuringAWait(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "1", "/p/a.lock", "")
-	gate := t.TempDir() + "/open"
-	check := `--check=[ -e "$DATUM_DIR/a.lock" ] || until [ -e ` + gate + ` ]; do sleep .1; done`
+	gate := newGate(t)
+	check := `--check=[ -e "$DATUM_DIR/a.lock" ] || ` + gate.String()
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", check)).Await("Switched")
 	r.AwaitTriers("/p/", 1)
 	r.Ctl("del", "/p/a.lock")
 	apply := r.Command("apply", rig.Folder(t, rig.Files{"a": "2"}), "--prefix=/p", "--prune", "--exclude=*.lock", "--wait", "--wait-timeout=5m")
-	running := rig.Start(t, exec.Command("sh", append([]string{"-c", `"$@"; echo "exit code $?"`, "sh"}, apply.Args...)...))
+	running := rig.Start(t, apply)
 	running.Await("Written")
 	r.Write("/p/a.lock", "")
-	must.Succeed(t, os.WriteFile(gate, nil, 0o600))
-	running.Await("exit code 0")
+	gate.open()
+	running.Ends(0, "accepted by")
 }
+
+// A wait gives a missing application 7 s to move, and 35 s after a fault of the cluster.
+const longerThanAMove = 11 * time.Second
 
 func TestABusyApplicationOutlastsTheRestartOfTheLeader(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "old")
-	link := t.TempDir() + "/conf"
-	rig.Start(t, r.Command("sync", link, "--prefix=/p", `--reload=grep -q old "$DATUM_DIR/a" || sleep 12`)).Await("Switched")
-	r.AwaitApplications("/p/", 1)
-	applied := func() float64 {
-		return must.Return[float64](t)(r.Member(0).Metric("etcd_server_proposals_applied_total"))
-	}
-	before := applied()
-	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
-	apply.Await("Written")
-	must.Happen(t, "the switch", func() bool { return rig.Shell(t, link, "cat a") == "new" })
-	must.Happen(t, "the leader has noted who must answer", func() bool { return applied() >= before+2 })
+	gate := newGate(t)
+	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", `--reload=grep -q old "$DATUM_DIR/a" || `+gate.String()))
+	r.AwaitTriers("/p/", 1)
+	apply := startCountedWait(r, "apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m")
+	gate.awaitArrival()
 	must.Succeed(t, r.Member(0).Stop())
 	must.Succeed(t, r.Member(0).Restart())
+	time.Sleep(longerThanAMove)
+	gate.open()
 	apply.Await("Revision 3 is accepted by 1 application")
 	r.Holds("/p/", rig.Files{"a": "new"})
 }
@@ -416,16 +412,18 @@ func TestABusyApplicationOutlastsAStallOfTheCluster(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "old")
-	link := t.TempDir() + "/conf"
-	rig.Start(t, r.Command("sync", link, "--prefix=/p", "--keepalive-time=1s", "--keepalive-timeout=3s",
-		`--reload=grep -q old "$DATUM_DIR/a" || sleep 24`)).Await("Switched")
+	gate := newGate(t)
+	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", "--keepalive-time=1s", "--keepalive-timeout=3s",
+		`--reload=grep -q old "$DATUM_DIR/a" || `+gate.String()))
 	r.AwaitTriers("/p/", 1)
 	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "new"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=5m"))
 	apply.Await("Written")
-	must.Happen(t, "the switch", func() bool { return rig.Shell(t, link, "cat a") == "new" })
+	gate.awaitArrival()
 	must.Succeed(t, r.Member(0).Pause())
 	time.Sleep(10 * time.Second)
 	must.Succeed(t, r.Member(0).Resume())
+	time.Sleep(longerThanAMove)
+	gate.open()
 	apply.Ends(0, "Revision 3 is accepted by")
 	r.Holds("/p/", rig.Files{"a": "new"})
 }
@@ -434,33 +432,16 @@ func TestSyncIsListedWhileItWaitsForAKilledRun(t *testing.T) {
 	t.Parallel()
 	r := rig.New(t, 1)
 	r.Write("/p/a", "1")
-	home := t.TempDir()
-	words := []string{"sync", home + "/conf", "--prefix=/p", "--exec-timeout=1h",
-		"--reload=cd " + home + "; mkdir busy || exit 0; while [ -e busy ]; do sleep .1; done"}
-	first := rig.Start(t, r.Command(words...))
-	must.Happen(t, "the reload", func() bool { _, err := os.Stat(home + "/busy"); return err == nil })
+	gate := newGate(t)
+	words := []string{"sync", t.TempDir() + "/conf", "--prefix=/p", "--exec-timeout=1h"}
+	first := rig.Start(t, r.Command(append(words, "--reload="+gate.String())...))
+	gate.awaitArrival()
 	first.Kill()
-	second := rig.Start(t, r.Command(append(words, "--name=second")...))
+	second := rig.Start(t, r.Command(append(words, "--name=second", "--reload=true")...))
 	second.Await("of a killed run")
 	must.Happen(t, "the report", func() bool { return strings.Contains(r.Ctl("applications", "/p/"), "second") })
 	rig.SignalAll([]*rig.Program{second}, syscall.SIGTERM)
 	second.Ends(0, "")
-}
-
-func TestAValueThatCausesACrashLoopIsUndone(t *testing.T) {
-	t.Parallel()
-	r := rig.New(t, 1)
-	r.Write("/p/a", "good")
-	home := t.TempDir()
-	sync := r.Command("sync", home+"/conf", "--prefix=/p", `--check=grep -q good "$DATUM_DIR/a" || { sleep 1; kill -9 $PPID; }`)
-	supervisor := exec.Command("sh", append([]string{"-c", `while [ -e "$0" ]; do "$@"; done`, home}, sync.Args...)...)
-	supervisor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	rig.Start(t, supervisor)
-	t.Cleanup(func() { syscall.Kill(-supervisor.Process.Pid, syscall.SIGKILL) })
-	r.AwaitTriers("/p/", 1)
-	apply := rig.Start(t, r.Command("apply", rig.Folder(t, rig.Files{"a": "fatal"}), "--prefix=/p", "--rollback-on-refusal", "--wait-timeout=2m"))
-	apply.Ends(1, "It was rolled back")
-	r.Holds("/p/", rig.Files{"a": "good"})
 }
 
 func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T) {
@@ -471,7 +452,7 @@ func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T)
 		"auth enable"} {
 		r.Ctl(strings.Fields(line)...)
 	}
-	gate := t.TempDir() + "/open"
+	gate := newGate(t)
 	r.Flags = []string{"--user=app:app"}
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--exec-timeout=5m", refusesWhenOpen(gate))).Await("Switched")
 	r.AwaitApplications("/p/", 1)
@@ -483,7 +464,7 @@ func TestACommandThatLosesItsLoginDoesNotPromiseThatTheChangeStays(t *testing.T)
 	passwd.Stdin = strings.NewReader("new\n")
 	must.Succeed(t, passwd.Run())
 	apply.Await("The cluster may still roll it back")
-	must.Succeed(t, os.WriteFile(gate, nil, 0o600))
+	gate.open()
 	must.Happen(t, "the undo", func() bool { return r.Ctl("get", "/p/a", "--print-value-only") == "good\n" })
 }
 
@@ -502,11 +483,11 @@ func TestASecondRunOfADeleteWaitsLikeTheFirst(t *testing.T) {
 			}
 			r.AwaitTriers("/p/", 2)
 			words := strings.Fields(strings.Replace(line, "FOLDER", rig.Folder(t, rig.Files{"shop/a": "1"}), 1) + " --wait")
-			rig.SignalAll(followers[1:], syscall.SIGSTOP)
+			freeze(followers[1])
 			for range 2 {
-				r.Has(r.Says(1, append(words, "--wait-timeout=1s")...), "No answer from edge")
+				r.Has(r.Says(1, append(words, briefly)...), "No answer from edge")
 			}
-			rig.SignalAll(followers[1:], syscall.SIGCONT)
+			thaw(followers[1])
 			r.Has(r.Says(1, words...), "Refused by edge")
 			r.Compact()
 			r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"shop/a": "1"}), "--prefix=/p", "--prune", "--wait"), "Refused by edge")

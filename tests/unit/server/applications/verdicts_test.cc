@@ -39,6 +39,13 @@ TEST_F(VerdictsTest, RefusalsOfOtherChangesDoNotCount) {
   EXPECT_EQ(verdicts_.Result().accepted(), 1);
 }
 
+TEST_F(VerdictsTest, AfterARefusalTheOthersGetTimeForTheirReasons) {
+  const std::string first = Listed("id: 1 refused_revision: 10");
+  EXPECT_FALSE(EndsAt(1, first + Listed("id: 2")));
+  EXPECT_TRUE(EndsAt(5, first + Listed("id: 2 refused_revision: 10")));
+  EXPECT_EQ(verdicts_.Result().refused().count(), 2);
+}
+
 TEST_F(VerdictsTest, ACanaryAloneHasNotJudgedTheStoredKeys) {
   EXPECT_FALSE(EndsAt(1, Listed("id: 1 accepted_revision: 10 tried_ms: 5")));
   EXPECT_EQ(verdicts_.Result().canaries().count(), 1);
