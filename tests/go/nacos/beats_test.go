@@ -131,12 +131,12 @@ func TestWithoutBeatsAnInstanceIsUnhealthyThenProtectedThenGone(t *testing.T) {
 	if before || !isHealthy() {
 		t.Fatal("only the beat must make it healthy")
 	}
-	must.Happen(t, "it is unhealthy", func() bool { return !isHealthy() })
+	awaitTimer(t, "it is unhealthy", func() bool { return !isHealthy() })
 	must.Return[Response](t)(web.Call("PUT", "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}, "protectThreshold": {"0.5"}}, nil))
 	if !isHealthy() || !listed(t, web).ReachProtectionThreshold {
 		t.Error(listed(t, web))
 	}
-	must.Happen(t, "it is gone", func() bool { return len(listed(t, web).Hosts) == 0 })
+	awaitTimer(t, "it is gone", func() bool { return len(listed(t, web).Hosts) == 0 })
 }
 
 func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {

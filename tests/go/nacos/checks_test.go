@@ -29,7 +29,10 @@ func clientOf(t *testing.T, protocol string, member *launcher.Member, address st
 // withEachProtocol runs the test twice, each time on a new member.
 func withEachProtocol(t *testing.T, test func(*testing.T, string, *launcher.Cluster)) {
 	for _, protocol := range protocols {
-		t.Run(protocol, func(t *testing.T) { test(t, protocol, Start(t, 1)) })
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			test(t, protocol, Start(t, 1))
+		})
 	}
 }
 
@@ -37,6 +40,16 @@ func patient(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*Patience)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// awaitTimer is must.Happen for the effect of a long timer. It asks less often as time passes.
+func awaitTimer(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	began := time.Now()
+	must.Happen(t, what, func() bool {
+		time.Sleep(min(time.Since(began)/10, 250*time.Millisecond))
+		return holds()
+	})
 }
 
 func leaderOf(t *testing.T, cluster *launcher.Cluster) *launcher.Member {

@@ -20,7 +20,8 @@ import (
 
 const churnQuota, churnBytes = 8 << 20, 12_000
 
-func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
+func TestChurnOfSeveralQuotasCostsOnlyItsOwnHistory(t *testing.T) {
+	t.Parallel()
 	const quietService = "/nacos/service/public/DEFAULT_GROUP/quiet/+service"
 	for name, c := range map[string]struct {
 		turn   func(connection *GRPC, i int) error
@@ -48,7 +49,7 @@ func TestChurnOfTenQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 			good := putAll("good")
 			putAll("bad")
 			connection := Connect(t, web.Address, clientIP)
-			for i := range 10 * churnQuota / churnBytes {
+			for i := range must.Repetitions(3, 10) * churnQuota / churnBytes {
 				must.Succeed(t, c.turn(connection, i))
 			}
 			for _, key := range others {
@@ -107,6 +108,7 @@ func TestMembersAgreeAfterKillsDuringTrims(t *testing.T) {
 }
 
 func TestABusyNamespaceLeavesTheRetainedHistoryOfAnother(t *testing.T) {
+	t.Parallel()
 	for name, turn := range map[string]func(web HTTP, i int) error{
 		"many with few versions": func(web HTTP, i int) error {
 			return web.Publish(Config{fmt.Sprint(i % 100), "g", "dev"}, randomText(churnBytes), nil)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
@@ -28,19 +27,19 @@ func listed(t *testing.T, web HTTP) (list service) {
 
 func awaitInstances(t *testing.T, web HTTP, want string) {
 	t.Helper()
-	for limit := time.Now().Add(must.Patience); listed(t, web).addresses() != want; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatalf("the list is %q, want %q", listed(t, web).addresses(), want)
+	got := want
+	defer func() {
+		if got != want {
+			t.Logf("the last list was %q", got)
 		}
-	}
+	}()
+	awaitTimer(t, fmt.Sprintf("the list %q", want), func() bool { got = listed(t, web).addresses(); return got == want })
 }
 
 func startOne(t *testing.T, flags ...string) (HTTP, *clientv3.Client) {
 	t.Parallel()
 	member := Start(t, 1, flags...).Member(0)
-	client := must.Return[*clientv3.Client](t)(member.Connect())
-	t.Cleanup(func() { client.Close() })
-	return HTTP{Address: member.NacosAddress}, client
+	return HTTP{Address: member.NacosAddress}, member.ClientFor(t)
 }
 
 func revisionOf(t *testing.T, client *clientv3.Client) int64 {
@@ -129,7 +128,7 @@ func TestLargeListsDoNotPileUpAtASlowSubscriber(t *testing.T) {
 // The model: the list has the addresses that an open connection has registered last.
 func TestRandomRegistrationsClosesAndDeletesFollowTheModel(t *testing.T) {
 	web, client := startOne(t)
-	random := rand.New(rand.NewPCG(1, 2))
+	random := must.Random(t)
 	connections, model := make([]*GRPC, 3), make([][]string, 3)
 	for i := range connections {
 		connections[i] = Connect(t, web.Address, clientIP)
@@ -165,7 +164,7 @@ func TestAFrozenClientLeavesAndAnIdleOneStays(t *testing.T) {
 	idle, frozen := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
 	must.Succeed(t, errors.Join(idle.Register("orders", At("idle", nil)), frozen.Register("orders", At("frozen", nil))))
 	frozen.Mute.Store(true)
-	must.Happen(t, "the frozen one leaves", func() bool { return listed(t, web).addresses() == "idle:80" })
+	awaitTimer(t, "the frozen one leaves", func() bool { return listed(t, web).addresses() == "idle:80" })
 	if err := frozen.NextPush("none", nil); !errors.Is(err, ErrStreamEnded) {
 		t.Errorf("the client would not register again: %v", err)
 	}
@@ -280,7 +279,7 @@ func TestAnAddressStaysWhileAnyConnectionHoldsIt(t *testing.T) {
 	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
 	root := must.Return[*clientv3.Client](t)(cluster.ConnectAs("root", cluster.Member(0).Endpoint()))
 	defer root.Close()
-	random := rand.New(rand.NewPCG(3, 4))
+	random := must.Random(t)
 	connect := func(user string) *GRPC {
 		web := must.Return[HTTP](t)(HTTP{Address: cluster.Member(random.IntN(3)).NacosAddress}.LogIn(user, launcher.Password))
 		connection := Connect(t, web.Address, clientIP)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -15,10 +14,24 @@ import (
 	"datum.dev/tests/must"
 )
 
-// A renewal can follow the answer. A longer wait would also see that of the new connection's lease.
-func renewsSoon(t *testing.T, member *launcher.Member) bool {
-	time.Sleep(2 * time.Second)
-	return must.Return[float64](t)(member.Metric("etcd_debugging_lease_renewed_total")) > 0
+// agedLease waits until a renewal of the lease of "a" would show. Each call of the result returns the seconds
+// that the lease has left, and whether it was renewed since the call before.
+func agedLease(t *testing.T, client *clientv3.Client) func() (int64, bool) {
+	lease := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80", clientv3.WithPrefix())).Kvs[0].Lease
+	read := func() *clientv3.LeaseTimeToLiveResponse {
+		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(lease)))
+		if times.TTL < 0 {
+			t.Fatal("the lease has ended")
+		}
+		return times
+	}
+	var last *clientv3.LeaseTimeToLiveResponse
+	awaitTimer(t, "the lease ages", func() bool { last = read(); return last.TTL < last.GrantedTTL-1 })
+	return func() (int64, bool) {
+		before := last.TTL
+		last = read()
+		return last.TTL, last.TTL > before
+	}
 }
 
 func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
@@ -29,7 +42,7 @@ func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
 	must.Succeed(t, web.Publish(Named("large"), randomText(2*quota), nil))
 	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
-	must.Succeed(t, changeByHTTP(web, "POST", "b", ""))
+	must.Succeed(t, changeByHTTP(web, "POST", "b", "metadata=preserved.ip.delete.timeout=600000"))
 	connection := Connect(t, web.Address, clientIP)
 	must.Succeed(t, connection.Register("orders", At("a", nil), At("c", nil)))
 	must.Succeed(t, changeByHTTP(web, "PUT", "c", "enabled=false"))
@@ -41,10 +54,9 @@ func TestTheRegistryHasAMarginInAFullStore(t *testing.T) {
 	wantCode(t, "beyond the margin", connection.Register("other", large), 500)
 
 	must.Succeed(t, member.Restart(fmt.Sprint("--quota-backend-bytes=", quota)))
+	look := agedLease(t, member.ClientFor(t))
 	wantCode(t, "the takeover", Connect(t, web.Address, clientIP).Register("orders", large, At("c", nil)), 500)
-	if !renewsSoon(t, member) {
-		t.Error("nobody renews the lease of the old connection")
-	}
+	must.Happen(t, "the renewal of the old connection's lease", func() bool { _, renewed := look(); return renewed })
 }
 
 func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
@@ -69,10 +81,17 @@ func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
 	// This quota leaves no margin.
 	must.Succeed(t, member.Restart("--quota-backend-bytes=1"))
+	look := agedLease(t, root)
+	first, _ := look()
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
-	if renewsSoon(t, member) {
-		t.Error("a user without the right renews the lease")
-	}
+	// A member renews such a lease every 5 s.
+	awaitTimer(t, "the lease runs down", func() bool {
+		left, renewed := look()
+		if renewed {
+			t.Fatal("a user without the right renews the lease")
+		}
+		return left < first-6
+	})
 }
 
 func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
@@ -111,7 +130,7 @@ func onlyDroppedGoes(t *testing.T, web HTTP, others ...string) {
 		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
 		return list.addresses()
 	}
-	must.Happen(t, "the dropped instance goes", func() bool { return addresses("dropped") == "" })
+	awaitTimer(t, "the dropped instance goes", func() bool { return addresses("dropped") == "" })
 	for _, name := range others {
 		if got := addresses(name); got != "a:80" {
 			t.Errorf("%s has %q", name, got)

@@ -4,7 +4,7 @@ package nacos
 
 import (
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
@@ -33,17 +33,17 @@ func rotationOf(t *testing.T, web HTTP, services ...string) string {
 
 // changeAtRandom acts as a provider or an operator, on the side that the provider has.
 func changeAtRandom(t *testing.T, random *rand.Rand, sides [2]HTTP) {
-	side, number := random.Intn(2), random.Intn(len(mirroredServices))
+	side, number := random.IntN(2), random.IntN(len(mirroredServices))
 	change := url.Values{"serviceName": {mirroredServices[number]}, "port": {"80"}, "clusterName": {"DEFAULT"},
-		"ip": {fmt.Sprint("side", side, "-", random.Intn(2))}, "ephemeral": {fmt.Sprint(number%2 == 0)}}
-	method := []string{"POST", "POST", "PATCH", "PATCH", "DELETE"}[random.Intn(5)]
+		"ip": {fmt.Sprint("side", side, "-", random.IntN(2))}, "ephemeral": {fmt.Sprint(number%2 == 0)}}
+	method := []string{"POST", "POST", "PATCH", "PATCH", "DELETE"}[random.IntN(5)]
 	switch {
 	case method == "POST":
-		change.Set("metadata", fmt.Sprint("preserved.heart.beat.timeout=900000,preserved.ip.delete.timeout=900000,version=", random.Intn(9)))
-	case method == "PATCH" && random.Intn(3) == 0:
-		change.Set("weight", fmt.Sprint(1+random.Intn(3)))
+		change.Set("metadata", fmt.Sprint("preserved.heart.beat.timeout=900000,preserved.ip.delete.timeout=900000,version=", random.IntN(9)))
+	case method == "PATCH" && random.IntN(3) == 0:
+		change.Set("weight", fmt.Sprint(1+random.IntN(3)))
 	case method == "PATCH":
-		change.Set("enabled", fmt.Sprint(random.Intn(2) == 0))
+		change.Set("enabled", fmt.Sprint(random.IntN(2) == 0))
 	}
 	t.Log(side, method, change.Encode())
 	must.Happen(t, "the change", func() bool {
@@ -55,21 +55,21 @@ func changeAtRandom(t *testing.T, random *rand.Rand, sides [2]HTTP) {
 // The side of an instance is the oracle for the other side.
 func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 	t.Parallel()
-	for seed, limit := range []int{0, 0, 10} {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+	for run, limit := range []int{0, 0, 10} {
+		t.Run(fmt.Sprint("run ", run), func(t *testing.T) {
 			to, client := startOne(t)
 			sides := [2]HTTP{{Address: Start(t, 1).Member(0).NacosAddress}, to}
 			if limit > 0 {
 				setLimit(t, client, fmt.Sprint("--requests=", limit))
 			}
 			mirror := startMirror(t, sides[0].Address, to.Address)
-			random := rand.New(rand.NewSource(int64(seed)))
-			for range 12 {
+			random := rand.New(rand.NewPCG(must.Seed(t), uint64(run)))
+			for range must.Repetitions(6, 24) {
 				for range 20 {
 					changeAtRandom(t, random, sides)
-					time.Sleep(time.Duration(random.Intn(100)) * time.Millisecond)
+					time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
 				}
-				if random.Intn(3) == 0 {
+				if random.IntN(3) == 0 {
 					t.Log("restart")
 					must.Succeed(t, mirror.Kill9())
 					must.Succeed(t, mirror.Launch())
@@ -77,7 +77,7 @@ func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 				var lists [2]string
 				defer func() {
 					if t.Failed() && lists[0] != lists[1] {
-						t.Logf("Nacos lists\n%sDatum lists\n%s%s", lists[0], lists[1], mirror.Log())
+						t.Logf("Nacos lists\n%sDatum lists\n%s", lists[0], lists[1])
 					}
 				}()
 				must.Happen(t, "both sides list the same", func() bool {

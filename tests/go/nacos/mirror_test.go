@@ -26,7 +26,7 @@ func startMirror(t *testing.T, source, datum string) *launcher.Member {
 	mirror := launcher.Program("mirror", launcher.DatumctlBinary(), t.TempDir(),
 		[]string{"nacos", "mirror", "http://" + source, "--datum=http://" + datum}, []string{"no_proxy=*"})
 	must.Succeed(t, mirror.Launch())
-	t.Cleanup(func() { _ = mirror.Kill9() })
+	mirror.EndWith(t)
 	return mirror
 }
 
@@ -47,7 +47,7 @@ func TestAMirrorLeavesTheCopiesOfAnotherSource(t *testing.T) {
 	awaitInstances(t, web, "a:80")
 	must.Succeed(t, mirror.Kill9())
 	mirror = startMirror(t, onlyVersion3(t, second), web.Address)
-	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	mirror.AwaitLog(t, "In step")
 	wantInstances(t, web.Address, "a:80 b:80")
 	must.Succeed(t, changeByHTTP(second, "DELETE", "b", "ephemeral=false&clusterName=far"))
 	awaitInstances(t, web, "a:80")
@@ -59,7 +59,7 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	startMirror(t, onlyVersion3(t, from), to.Address)
 	await := func(what string, holds func(instance) bool) {
 		t.Helper()
-		must.Happen(t, what, func() bool {
+		awaitTimer(t, what, func() bool {
 			var one instance
 			err := to.JSON("GET", instancePath, url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &one)
 			return (err == nil || CodeOf(err) == 404) && holds(one)
@@ -90,7 +90,7 @@ func TestAnEditedCopyInNacosFollowsItsOriginalAgain(t *testing.T) {
 	awaitInstances(t, nacos, "a:80")
 	must.Succeed(t, errors.Join(changeByHTTP(nacos, "PATCH", "a", "metadata=version=edited"),
 		changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=version=2")))
-	must.Happen(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
+	awaitTimer(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
 }
 
 // In Nacos, the delete of an operator's metadata can reset the weight and the switch.
@@ -178,7 +178,7 @@ func TestTheMirrorCopiesBothWaysAndOutlastsOneSide(t *testing.T) {
 	moved.Close()
 
 	must.Succeed(t, old.Kill9())
-	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "no answer from Nacos") })
+	mirror.AwaitLog(t, "no answer from Nacos")
 	// It comes back without its instances, as Nacos does.
 	must.Succeed(t, errors.Join(old.Wipe(), old.Restart(), changeByHTTP(oldWeb, "POST", "e", "ephemeral=false")))
 	awaitInstances(t, web, "d:80 e:80")
@@ -238,10 +238,11 @@ func TestTheMirrorLeavesOutOnlyTheInstanceThatDatumRefuses(t *testing.T) {
 	web := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
 	mirror := startMirror(t, source.Listener.Addr().String(), web.Address)
 	awaitInstances(t, web, "a:80")
-	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "odd:80") })
+	mirror.AwaitLog(t, "odd:80")
 }
 
 func TestTheMirrorSparesAPersistentProviderThatOvertakesItsCall(t *testing.T) {
+	t.Parallel()
 	for _, method := range []string{"POST", "DELETE"} {
 		t.Run(method, func(t *testing.T) {
 			t.Parallel()
@@ -273,6 +274,7 @@ func TestTheMirrorSparesAPersistentProviderThatOvertakesItsCall(t *testing.T) {
 }
 
 func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
+	t.Parallel()
 	for _, side := range []string{"moves", "stays"} {
 		t.Run(side, func(t *testing.T) {
 			web, client := startOne(t)
@@ -305,7 +307,7 @@ func TestUnderALimitOfRequestsCopiesOutlastTheirSource(t *testing.T) {
 		must.Succeed(t, connection.Register(fmt.Sprint("s", service), At("a", nil)))
 	}
 	mirror := startMirror(t, from.NacosAddress, to.Address)
-	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	mirror.AwaitLog(t, "In step")
 	setLimit(t, client, "--requests=1")
 	must.Succeed(t, from.Kill9())
 	time.Sleep(65 * time.Second)
@@ -323,7 +325,7 @@ func TestACopyOutlastsAChangeThatHasNoRoom(t *testing.T) {
 	awaitInstances(t, to, "a:80")
 	setLimit(t, client, "--bytes=1")
 	must.Succeed(t, connection.Register("orders", At("a", Fields{"one": "more"})))
-	must.Happen(t, "the mirror warns", func() bool { return strings.Contains(mirror.Log(), "429") })
+	mirror.AwaitLog(t, "429")
 	time.Sleep(65 * time.Second)
 	wantInstances(t, to.Address, "a:80")
 }
@@ -345,6 +347,7 @@ func TestWithoutRoomACopyStillLeavesTheRotation(t *testing.T) {
 }
 
 func TestRefusedAndEditedCopiesLeaveALimitToTheOtherChanges(t *testing.T) {
+	t.Parallel()
 	for _, limit := range []string{"--keys=1000", "--keys=1"} {
 		t.Run(limit, func(t *testing.T) {
 			to, client := startOne(t)
@@ -376,10 +379,10 @@ func TestTheMirrorGivesNacosAnAddressInOnlyOneCluster(t *testing.T) {
 		changeByHTTP(datum, "POST", "twice", "ephemeral=false&clusterName=B")))
 	mirror := startMirror(t, nacos.Address, datum.Address)
 	must.Happen(t, "both warnings", func() bool { return strings.Count(mirror.Log(), "in only one cluster") == 2 })
-	wantInstances(t, nacos.Address, "moves:80 twice:80")
+	awaitInstances(t, nacos, "moves:80 twice:80")
 	must.Succeed(t, errors.Join(changeByHTTP(nacos, "DELETE", "moves", "ephemeral=false&clusterName=A"),
 		changeByHTTP(datum, "DELETE", "twice", "ephemeral=false&clusterName=A")))
-	must.Happen(t, "it is in step", func() bool { return strings.Contains(mirror.Log(), "In step") })
+	mirror.AwaitLog(t, "In step")
 	wantInstances(t, nacos.Address, "moves:80 twice:80")
 }
 
@@ -390,7 +393,7 @@ func TestACopyInNacosKeepsItsClusterWhileItsOriginalLives(t *testing.T) {
 	mirror := startMirror(t, nacos.Address, datum.Address)
 	awaitInstances(t, nacos, "a:80")
 	must.Succeed(t, changeByHTTP(datum, "POST", "a", "ephemeral=false&clusterName=A"))
-	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "in only one cluster") })
+	mirror.AwaitLog(t, "in only one cluster")
 	must.Succeed(t, changeByHTTP(nacos, "GET", "a", "clusterName=B"))
 	wantInstances(t, nacos.Address, "a:80")
 }
@@ -401,6 +404,6 @@ func TestTheMirrorLeavesOutAServiceThatVersion1CannotName(t *testing.T) {
 	connection := Connect(t, datum.Address, clientIP)
 	must.Succeed(t, errors.Join(connection.Register("orders", At("a", nil)), connection.Register("orders ", At("b", nil))))
 	mirror := startMirror(t, nacos.Address, datum.Address)
-	must.Happen(t, "the warning", func() bool { return strings.Contains(mirror.Log(), "ends with a blank") })
+	mirror.AwaitLog(t, "ends with a blank")
 	awaitInstances(t, nacos, "a:80")
 }

@@ -114,24 +114,11 @@ func StartInNetwork(t testing.TB, n int) (*launcher.Cluster, *fault.Network) {
 	return StartWith(t, options), network
 }
 
-// StartWith is Start with more options. It sets Binary and Prepare.
+// StartWith is Start with more options. It sets Prepare.
 func StartWith(t testing.TB, options launcher.Options) *launcher.Cluster {
 	t.Helper()
-	options.Binary, options.Prepare = launcher.ServerBinary(), launcher.ServeNacos
-	if options.Binary == "" {
-		t.Fatalf("%s is not set: it must name the server's binary", launcher.ServerVariable)
-	}
+	options.Prepare = launcher.ServeNacos
 	// With a shorter timeout, a busy machine causes elections that no test has asked for.
 	options.Flags = append([]string{"--election-timeout=2000", "--bcrypt-cost=4"}, options.Flags...)
-	cluster, err := launcher.StartWith(options)
-	must.Succeed(t, err)
-	t.Cleanup(func() {
-		if t.Failed() {
-			for _, member := range cluster.Members {
-				t.Logf("the end of the log of %s:\n%s", member.Name, member.LogTail(15))
-			}
-		}
-		cluster.Close()
-	})
-	return cluster
+	return launcher.ForTestWith(t, options)
 }

@@ -69,7 +69,7 @@ func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
 	web := HTTP{Address: member.NacosAddress}
 	awaitHealthy := func(healthy int) {
 		t.Helper()
-		must.Happen(t, fmt.Sprint(healthy, " are healthy"), func() bool {
+		awaitTimer(t, fmt.Sprint(healthy, " are healthy"), func() bool {
 			var list service
 			return web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}, "healthyOnly": {"true"}}, &list) == nil &&
 				len(list.Hosts) == healthy &&
@@ -130,7 +130,7 @@ func TestAProbeFollowsRedirectsOnlyOnItsOwnServer(t *testing.T) {
 		wanted[port] = passes
 		must.Succeed(t, changeByHTTP(web, "POST", "127.0.0.1", fmt.Sprint("ephemeral=false&port=", port, "&healthy=", !passes)))
 	}
-	must.Happen(t, "each has changed its health", func() bool {
+	awaitTimer(t, "each has changed its health", func() bool {
 		var all struct{ List []instance }
 		must.Succeed(t, web.JSON("GET", "/nacos/v1/ns/catalog/instances", url.Values{"serviceName": {"orders"}, "pageNo": {"1"}, "pageSize": {"99"}}, &all))
 		return len(all.List) == len(wanted) && !slices.ContainsFunc(all.List, func(one instance) bool { return one.Healthy != wanted[one.Port] })
@@ -146,7 +146,7 @@ func TestProbesHaveABoundedRate(t *testing.T) {
 	for i := range instances {
 		must.Succeed(t, changeByHTTP(HTTP{Address: member.NacosAddress}, "POST", fmt.Sprint("127.1.", i/200, ".", i%200), fmt.Sprint("ephemeral=false&port=", port)))
 	}
-	must.Happen(t, "all are unhealthy", func() bool {
+	awaitTimer(t, "all are unhealthy", func() bool {
 		return must.Return[float64](t)(member.Metric(`datum_nacos_instances{state="unhealthy"}`)) == instances
 	})
 	if probes := must.Return[float64](t)(member.Metric(`datum_nacos_probes_total{result="failed"}`)); probes > 200*time.Since(begin).Seconds() {

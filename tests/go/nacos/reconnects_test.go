@@ -52,7 +52,7 @@ func TestPythonsClientWithoutAStreamReconnectsOnce(t *testing.T) {
 			t.Errorf("%s, a check and a query start a reconnect: %v", first, got)
 		}
 		if first == check {
-			must.Happen(t, "a client that has missed the error gets it again", func() bool { return reconnects(query) })
+			awaitTimer(t, "a client that has missed the error gets it again", func() bool { return reconnects(query) })
 		}
 	}
 }
