@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -143,9 +144,18 @@ func TestProbesHaveABoundedRate(t *testing.T) {
 	member := Start(t, 1, "--nacos-probe-networks=127.0.0.0/8").Member(0)
 	port := must.Return[[]int](t)(launcher.FreePorts(1))[0]
 	const instances = 2000
-	for i := range instances {
-		must.Succeed(t, changeByHTTP(HTTP{Address: member.NacosAddress}, "POST", fmt.Sprint("127.1.", i/200, ".", i%200), fmt.Sprint("ephemeral=false&port=", port)))
+	// Several writers share their syncs.
+	var writers sync.WaitGroup
+	failures := make([]error, 20)
+	for w := range failures {
+		writers.Go(func() {
+			for i := 0; i < instances/len(failures) && failures[w] == nil; i++ {
+				failures[w] = changeByHTTP(HTTP{Address: member.NacosAddress}, "POST", fmt.Sprint("127.1.", w, ".", i), fmt.Sprint("ephemeral=false&port=", port))
+			}
+		})
 	}
+	writers.Wait()
+	must.Succeed(t, errors.Join(failures...))
 	awaitTimer(t, "all are unhealthy", func() bool {
 		return must.Return[float64](t)(member.Metric(`datum_nacos_instances{state="unhealthy"}`)) == instances
 	})
