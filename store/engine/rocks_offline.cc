@@ -19,8 +19,7 @@ void Must(const rocksdb::Status& status) { CHECK(status.ok()) << status.ToString
 
 void WithDatabase(const std::string& directory,
                   absl::FunctionRef<void(rocksdb::DB*, Handles*)> change) {
-  std::vector<std::string> names;
-  Must(rocksdb::DB::ListColumnFamilies({}, directory, &names));
+  const std::vector<std::string> names = FamiliesOf(directory);
   rocksdb::ColumnFamilyOptions options = PortableFamilyOptions();
   options.disable_auto_compactions = true;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
@@ -43,6 +42,12 @@ void Compact(const std::string& directory, rocksdb::BottommostLevelCompaction la
 }
 
 }  // namespace
+
+std::vector<std::string> FamiliesOf(const std::string& directory) {
+  std::vector<std::string> names;
+  Must(rocksdb::DB::ListColumnFamilies({}, directory, &names));
+  return names;
+}
 
 void AddFamily(const std::string& directory, const std::string& name) {
   WithDatabase(directory, [&](rocksdb::DB* db, Handles* handles) {

@@ -6,8 +6,12 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace store {
+
+// The names of the column families. The directory may be open.
+std::vector<std::string> FamiliesOf(const std::string& directory);
 
 // Adds a column family, as a newer Datum might.
 void AddFamily(const std::string& directory, const std::string& name);

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"datum.dev/tests/launcher"
+	"datum.dev/tests/must"
 )
 
 // Runs all faults that need no namespaces for one minute. `tools/dev fault` runs them for longer.

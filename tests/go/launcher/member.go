@@ -237,13 +237,18 @@ func (m *Member) Pause() error {
 	if err := m.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
+	return AwaitPause(m.Pid())
+}
+
+// AwaitPause waits until all threads of a process have stopped after a SIGSTOP.
+func AwaitPause(pid int) error {
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		if allThreadsStopped(m.Pid()) {
+		if allThreadsStopped(pid) {
 			return nil
 		}
 		time.Sleep(time.Millisecond)
 	}
-	return fmt.Errorf("%s did not pause", m.Name)
+	return fmt.Errorf("process %d did not pause", pid)
 }
 
 func allThreadsStopped(pid int) bool {

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
+
+	"datum.dev/tests/must"
 )
 
 // EtcdVersion is the version of etcd with which Datum is compared.

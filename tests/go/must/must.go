@@ -51,6 +51,7 @@ func NotYet(format string, arguments ...any) error {
 
 // Poll repeats the call while it returns ErrNotYet and ctx lasts. It returns the last result.
 func Poll(ctx context.Context, try func(context.Context) error) error {
+	first := time.Now()
 	for {
 		began := time.Now()
 		err := try(ctx)
@@ -60,8 +61,8 @@ func Poll(ctx context.Context, try func(context.Context) error) error {
 		select {
 		case <-ctx.Done():
 			return err
-		// A cheap call sees the change soon, and a costly one leaves the CPU to the servers.
-		case <-time.After(min(5*time.Millisecond+10*time.Since(began), 400*time.Millisecond)):
+		// A cheap call sees the change soon. A costly one, or a long wait, leaves the CPU to the servers.
+		case <-time.After(min(5*time.Millisecond+10*time.Since(began)+time.Since(first)/50, 400*time.Millisecond)):
 		}
 	}
 }

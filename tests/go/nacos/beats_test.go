@@ -42,7 +42,7 @@ func TestBeatsOnAnyMemberWriteNothing(t *testing.T) {
 	wantBeat(t, web(0), "a", "", 20404)
 	wantBeat(t, web(0), "", `{"ip":"a","port":80,"cluster":"DEFAULT"}`, 10200)
 	index := func() uint64 {
-		return must.Return[*clientv3.StatusResponse](t)(client.Status(patient(t), cluster.Member(0).Endpoint())).RaftIndex
+		return must.Return[*clientv3.StatusResponse](t)(client.Status(must.Context(t), cluster.Member(0).Endpoint())).RaftIndex
 	}
 	// By then the members have written what follows a start.
 	time.Sleep(3 * time.Second)
@@ -131,12 +131,12 @@ func TestWithoutBeatsAnInstanceIsUnhealthyThenProtectedThenGone(t *testing.T) {
 	if before || !isHealthy() {
 		t.Fatal("only the beat must make it healthy")
 	}
-	awaitTimer(t, "it is unhealthy", func() bool { return !isHealthy() })
+	must.Happen(t, "it is unhealthy", func() bool { return !isHealthy() })
 	must.Return[Response](t)(web.Call("PUT", "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}, "protectThreshold": {"0.5"}}, nil))
 	if !isHealthy() || !listed(t, web).ReachProtectionThreshold {
 		t.Error(listed(t, web))
 	}
-	awaitTimer(t, "it is gone", func() bool { return len(listed(t, web).Hosts) == 0 })
+	must.Happen(t, "it is gone", func() bool { return len(listed(t, web).Hosts) == 0 })
 }
 
 func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
@@ -157,7 +157,7 @@ func TestAnOverlaySurvivesARestartButNotItsInstance(t *testing.T) {
 	must.Happen(t, "one overlay ends", func() bool {
 		must.Succeed(t, errors.Join(changeByHTTP(web, "POST", "crashes", ""), changeByHTTP(web, "DELETE", "crashes", "")))
 		time.Sleep(3 * time.Second)
-		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 3
+		return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix())).Count == 3
 	})
 	must.Succeed(t, changeByHTTP(web, "POST", "crashes", ""))
 	must.Succeed(t, changeByHTTP(web, "PATCH", "a", "enabled=true"))
@@ -190,7 +190,7 @@ func TestBeatsFollowTheTimesOfAnOperatorWhileThereIsRoom(t *testing.T) {
 	must.Succeed(t, os.WriteFile(schema, []byte(`{"type": "array"}`), 0o600))
 	administer(t, client, "policy", "set", "/nacos/service/", "--schema="+schema, "--yes")
 	leases := func() int {
-		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases)
+		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(must.Context(t))).Leases)
 	}
 	before := leases()
 	afterABeat("[5000 500 400]")
@@ -215,9 +215,9 @@ func TestShortTimesBeginWithTheFirstBeat(t *testing.T) {
 }
 
 func grantedTTLs(t *testing.T, client *clientv3.Client) (ttls []int64) {
-	for _, key := range must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs {
+	for _, key := range must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix())).Kvs {
 		if key.Lease != 0 {
-			ttls = append(ttls, must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(key.Lease))).GrantedTTL)
+			ttls = append(ttls, must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(must.Context(t), clientv3.LeaseID(key.Lease))).GrantedTTL)
 		}
 	}
 	return ttls
@@ -277,8 +277,8 @@ func TestAListHasNoTimeThatJavaCannotRead(t *testing.T) {
 func TestABeatLeavesTheEncodingOfItsInstance(t *testing.T) {
 	web, client := startOne(t)
 	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.timeout=200000,preserved.ip.delete.timeout=300000"))
-	key := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Kvs[0]
-	older := must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), string(key.Key), string(key.Value)+" ", clientv3.WithIgnoreLease()))
+	key := must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix())).Kvs[0]
+	older := must.Return[*clientv3.PutResponse](t)(client.Put(must.Context(t), string(key.Key), string(key.Value)+" ", clientv3.WithIgnoreLease()))
 	wantBeat(t, web, "a", "", 10200)
 	if revisionOf(t, client) != older.Header.Revision {
 		t.Error("the beat has written")

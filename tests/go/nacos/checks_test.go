@@ -36,25 +36,9 @@ func withEachProtocol(t *testing.T, test func(*testing.T, string, *launcher.Clus
 	}
 }
 
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-// awaitTimer is must.Happen for the effect of a long timer. It asks less often as time passes.
-func awaitTimer(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	began := time.Now()
-	must.Happen(t, what, func() bool {
-		time.Sleep(min(time.Since(began)/10, 250*time.Millisecond))
-		return holds()
-	})
-}
-
 func leaderOf(t *testing.T, cluster *launcher.Cluster) *launcher.Member {
 	t.Helper()
-	leader, err := cluster.Leader(patient(t))
+	leader, err := cluster.Leader(must.Context(t))
 	must.Succeed(t, err)
 	return leader
 }

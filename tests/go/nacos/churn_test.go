@@ -42,7 +42,7 @@ func TestChurnOfSeveralQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 			others := append(c.others, "/app/pool", Named("busy2").Key())
 			putAll := func(value string) int64 {
 				for _, key := range others {
-					must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), key, value))
+					must.Return[*clientv3.PutResponse](t)(client.Put(must.Context(t), key, value))
 				}
 				return revisionOf(t, client)
 			}
@@ -55,7 +55,7 @@ func TestChurnOfSeveralQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 			for _, key := range others {
 				launcher.Datumctl{Endpoints: client.Endpoints()[:1]}.Output(t, "rollback", key, fmt.Sprint("--to=", good), "--yes")
 				var values string
-				for events := client.Watch(patient(t), key, clientv3.WithRev(good+1)); values != "badgood"; {
+				for events := client.Watch(must.Context(t), key, clientv3.WithRev(good+1)); values != "badgood"; {
 					response, isOpen := <-events
 					if !isOpen || response.Err() != nil {
 						t.Fatalf("the watch of %s ends after %q: %v", key, values, response.Err())
@@ -66,7 +66,7 @@ func TestChurnOfSeveralQuotasCostsOnlyItsOwnHistory(t *testing.T) {
 				}
 			}
 			// A watcher of the busy keys must not miss their changes silently.
-			for response := range client.Watch(patient(t), "/nacos/", clientv3.WithPrefix(), clientv3.WithRev(good)) {
+			for response := range client.Watch(must.Context(t), "/nacos/", clientv3.WithPrefix(), clientv3.WithRev(good)) {
 				if !errors.Is(response.Err(), rpctypes.ErrCompacted) {
 					t.Fatalf("%d events, and %v", len(response.Events), response.Err())
 				}
@@ -83,11 +83,11 @@ func TestMembersAgreeAfterKillsDuringTrims(t *testing.T) {
 	cluster := Start(t, 3, fmt.Sprint("--quota-backend-bytes=", churnQuota), "--log-reserve-bytes=1")
 	client := must.Return[*clientv3.Client](t)(cluster.Connect(cluster.Endpoints()...))
 	defer client.Close()
-	good := must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), "/app/pool", "good")).Header.Revision
-	must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), "/app/pool", "bad"))
+	good := must.Return[*clientv3.PutResponse](t)(client.Put(must.Context(t), "/app/pool", "good")).Header.Revision
+	must.Return[*clientv3.PutResponse](t)(client.Put(must.Context(t), "/app/pool", "bad"))
 	for range must.Repetitions(2, 10) {
-		victim := must.Return[*launcher.Member](t)(cluster.Leader(patient(t)))
-		web := HTTP{Address: must.Return[*launcher.Member](t)(cluster.Follower(patient(t))).NacosAddress}
+		victim := must.Return[*launcher.Member](t)(cluster.Leader(must.Context(t)))
+		web := HTTP{Address: must.Return[*launcher.Member](t)(cluster.Follower(must.Context(t))).NacosAddress}
 		publish := func(context.Context) error { return web.Publish(Named("busy"), randomText(churnQuota/100), nil) }
 		for i := range 200 {
 			if i == 100 {
@@ -97,9 +97,9 @@ func TestMembersAgreeAfterKillsDuringTrims(t *testing.T) {
 			must.Succeed(t, publish(t.Context()))
 		}
 		must.Succeed(t, victim.Restart())
-		must.Return[int64](t)(fault.CheckEqual(patient(t), cluster, func(_, _, _ string) {}))
+		must.Return[int64](t)(fault.CheckEqual(must.Context(t), cluster, func(_, _, _ string) {}))
 		own := must.Return[*clientv3.Client](t)(victim.Connect())
-		past := must.Return[*clientv3.GetResponse](t)(own.Get(patient(t), "/app/pool", clientv3.WithRev(good)))
+		past := must.Return[*clientv3.GetResponse](t)(own.Get(must.Context(t), "/app/pool", clientv3.WithRev(good)))
 		own.Close()
 		if string(past.Kvs[0].Value) != "good" || strings.Contains(victim.Log(), "state lost") {
 			t.Fatalf("%v\n%s", past.Kvs, victim.LogTail(20))

@@ -204,7 +204,7 @@ func TestTheRustClientGetsAllThatItNeeds(t *testing.T) {
 	client, err := Open(Start(t, 1).Member(0).NacosAddress)
 	must.Succeed(t, err)
 	defer client.Close()
-	stream, err := client.connection.NewStream(patient(t),
+	stream, err := client.connection.NewStream(must.Context(t),
 		&grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
 	must.Succeed(t, err)
 	must.Succeed(t, stream.SendMsg(&Payload{Type: "ConnectionSetupRequest", Body: []byte("{}")}))
@@ -252,7 +252,7 @@ func TestCallsMayOvertakeTheSetUp(t *testing.T) {
 func TestEtcdClientsSeeTheSameData(t *testing.T) {
 	t.Parallel()
 	withEachProtocol(t, func(t *testing.T, protocol string, cluster *launcher.Cluster) {
-		client, ctx := clientOf(t, protocol, cluster.Member(0), clientIP), patient(t)
+		client, ctx := clientOf(t, protocol, cluster.Member(0), clientIP), must.Context(t)
 		etcd, err := cluster.Connect(cluster.Endpoints()...)
 		must.Succeed(t, err)
 		defer etcd.Close()
@@ -298,7 +298,7 @@ func TestAnEmptyValueCountsAsAbsent(t *testing.T) {
 		publish(t, client, config, "one")
 		listener := listen(t, protocol, config, cluster.Member(0))
 		wantHeard(t, "one", listener)
-		_, err = etcd.Put(patient(t), config.Key(), "")
+		_, err = etcd.Put(must.Context(t), config.Key(), "")
 		must.Succeed(t, err)
 		wantHeard(t, "", listener)
 		wantDiffering(t, client, Known{config, ""})
@@ -314,7 +314,7 @@ func TestASetupWithAbilitiesIsAcknowledged(t *testing.T) {
 	client := Connect(t, Start(t, 1).Member(0).NacosAddress, clientIP)
 	var check struct{ SupportAbilityNegotiation bool }
 	must.Succeed(t, client.Call("ServerCheckRequest", Fields{}, &check))
-	stream, err := client.connection.NewStream(patient(t),
+	stream, err := client.connection.NewStream(must.Context(t),
 		&grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
 	must.Succeed(t, err)
 	must.Succeed(t, stream.SendMsg(&Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"abilityTable":{}}`)}))

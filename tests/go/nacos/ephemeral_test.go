@@ -33,7 +33,7 @@ func awaitInstances(t *testing.T, web HTTP, want string) {
 			t.Logf("the last list was %q", got)
 		}
 	}()
-	awaitTimer(t, fmt.Sprintf("the list %q", want), func() bool { got = listed(t, web).addresses(); return got == want })
+	must.Happen(t, fmt.Sprintf("the list %q", want), func() bool { got = listed(t, web).addresses(); return got == want })
 }
 
 func startOne(t *testing.T, flags ...string) (HTTP, *clientv3.Client) {
@@ -43,7 +43,7 @@ func startOne(t *testing.T, flags ...string) (HTTP, *clientv3.Client) {
 }
 
 func revisionOf(t *testing.T, client *clientv3.Client) int64 {
-	return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "any")).Header.Revision
+	return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "any")).Header.Revision
 }
 
 func TestAConnectionHasOneRegistrationForEachService(t *testing.T) {
@@ -95,10 +95,10 @@ func TestARollbackBringsNoInstanceBack(t *testing.T) {
 	web, client := startOne(t)
 	connection := Connect(t, web.Address, clientIP)
 	must.Succeed(t, connection.Register("orders", At("a", nil), At("b", Fields{"v": "1"})))
-	old := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+	old := must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix()))
 	must.Succeed(t, connection.Register("orders", At("b", Fields{"v": "2"})))
 	for _, kv := range old.Kvs {
-		must.Return[*clientv3.PutResponse](t)(client.Put(patient(t), string(kv.Key), string(kv.Value), clientv3.WithLease(clientv3.LeaseID(kv.Lease))))
+		must.Return[*clientv3.PutResponse](t)(client.Put(must.Context(t), string(kv.Key), string(kv.Value), clientv3.WithLease(clientv3.LeaseID(kv.Lease))))
 	}
 	must.Happen(t, "the repair", func() bool {
 		hosts := listed(t, web).Hosts
@@ -139,11 +139,11 @@ func TestRandomRegistrationsClosesAndDeletesFollowTheModel(t *testing.T) {
 			connections[i].Close()
 			connections[i], model[i] = Connect(t, web.Address, clientIP), nil
 		case 1:
-			must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), "/nacos/", clientv3.WithPrefix()))
+			must.Return[*clientv3.DeleteResponse](t)(client.Delete(must.Context(t), "/nacos/", clientv3.WithPrefix()))
 		case 2:
-			for _, lease := range must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases {
+			for _, lease := range must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(must.Context(t))).Leases {
 				// The member may have revoked it meanwhile.
-				_, _ = client.Revoke(patient(t), lease.ID)
+				_, _ = client.Revoke(must.Context(t), lease.ID)
 			}
 		default:
 			var batch []Fields
@@ -164,7 +164,7 @@ func TestAFrozenClientLeavesAndAnIdleOneStays(t *testing.T) {
 	idle, frozen := Connect(t, web.Address, clientIP), Connect(t, web.Address, clientIP)
 	must.Succeed(t, errors.Join(idle.Register("orders", At("idle", nil)), frozen.Register("orders", At("frozen", nil))))
 	frozen.Mute.Store(true)
-	awaitTimer(t, "the frozen one leaves", func() bool { return listed(t, web).addresses() == "idle:80" })
+	must.Happen(t, "the frozen one leaves", func() bool { return listed(t, web).addresses() == "idle:80" })
 	if err := frozen.NextPush("none", nil); !errors.Is(err, ErrStreamEnded) {
 		t.Errorf("the client would not register again: %v", err)
 	}
@@ -213,7 +213,7 @@ func TestAPushIsRepeatedUntilItIsAcknowledged(t *testing.T) {
 func TestARefusedRegistrationSparesItsConnectionAndIsMadeUpFor(t *testing.T) {
 	web, client := startOne(t, "--quota-backend-bytes=100000")
 	for err := error(nil); err == nil; {
-		_, err = client.Put(patient(t), "filler", randomText(3000))
+		_, err = client.Put(must.Context(t), "filler", randomText(3000))
 	}
 	beyondMargin := At("a", Fields{"large": randomText(13_000)})
 	body, _ := json.Marshal(orders(Fields{"type": "registerInstance", "instance": beyondMargin}))
@@ -221,8 +221,8 @@ func TestARefusedRegistrationSparesItsConnectionAndIsMadeUpFor(t *testing.T) {
 	if CodeOf(err) != 500 || answer.Type != "InstanceResponse" {
 		t.Fatal(answer.Type, err)
 	}
-	must.Return[*clientv3.CompactResponse](t)(client.Compact(patient(t), revisionOf(t, client)))
-	must.Return[*clientv3.AlarmResponse](t)(client.AlarmDisarm(patient(t), &clientv3.AlarmMember{}))
+	must.Return[*clientv3.CompactResponse](t)(client.Compact(must.Context(t), revisionOf(t, client)))
+	must.Return[*clientv3.AlarmResponse](t)(client.AlarmDisarm(must.Context(t), &clientv3.AlarmMember{}))
 	awaitInstances(t, web, "a:80")
 }
 
@@ -295,7 +295,7 @@ func TestAnAddressStaysWhileAnyConnectionHoldsIt(t *testing.T) {
 			workers = slices.Delete(workers, i, i+1)
 			continue
 		}
-		must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(patient(t), "app", launcher.Password))
+		must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(must.Context(t), "app", launcher.Password))
 		worker := connect("app")
 		must.Succeed(t, worker.Register("orders", At("a", nil)))
 		if turn == 0 {
@@ -356,7 +356,7 @@ func TestInstancesNeedTheRightsOfTheirKeys(t *testing.T) {
 	connection.Token = team.Token
 	const prefix = "/nacos/service/public/DEFAULT_GROUP/orders/"
 	grant := func(kind clientv3.PermissionType) {
-		_, err := root.RoleGrantPermission(patient(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), kind)
+		_, err := root.RoleGrantPermission(must.Context(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), kind)
 		must.Succeed(t, err)
 	}
 	reads := func() []error {

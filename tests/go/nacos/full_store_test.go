@@ -17,16 +17,16 @@ import (
 // agedLease waits until a renewal of the lease of "a" would show. Each call of the result returns the seconds
 // that the lease has left, and whether it was renewed since the call before.
 func agedLease(t *testing.T, client *clientv3.Client) func() (int64, bool) {
-	lease := must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80", clientv3.WithPrefix())).Kvs[0].Lease
+	lease := must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80", clientv3.WithPrefix())).Kvs[0].Lease
 	read := func() *clientv3.LeaseTimeToLiveResponse {
-		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(patient(t), clientv3.LeaseID(lease)))
+		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(must.Context(t), clientv3.LeaseID(lease)))
 		if times.TTL < 0 {
 			t.Fatal("the lease has ended")
 		}
 		return times
 	}
 	var last *clientv3.LeaseTimeToLiveResponse
-	awaitTimer(t, "the lease ages", func() bool { last = read(); return last.TTL < last.GrantedTTL-1 })
+	must.Happen(t, "the lease ages", func() bool { last = read(); return last.TTL < last.GrantedTTL-1 })
 	return func() (int64, bool) {
 		before := last.TTL
 		last = read()
@@ -71,12 +71,12 @@ func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
 		return connection
 	}
 	stored := func() *clientv3.GetResponse {
-		return must.Return[*clientv3.GetResponse](t)(root.Get(patient(t), "/nacos/service/", clientv3.WithPrefix()))
+		return must.Return[*clientv3.GetResponse](t)(root.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix()))
 	}
 	must.Succeed(t, connect("root").Register("orders", At("a", nil)))
-	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(patient(t),
+	must.Return[*pb.AlarmResponse](t)(pb.NewMaintenanceClient(root.ActiveConnection()).Alarm(must.Context(t),
 		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
-	must.Return[*clientv3.LeaseRevokeResponse](t)(root.Revoke(patient(t), clientv3.LeaseID(stored().Kvs[0].Lease)))
+	must.Return[*clientv3.LeaseRevokeResponse](t)(root.Revoke(must.Context(t), clientv3.LeaseID(stored().Kvs[0].Lease)))
 	must.Happen(t, "the instance comes back", func() bool { return stored().Count == 1 })
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
 	// This quota leaves no margin.
@@ -85,7 +85,7 @@ func TestAFullStoreNeitherLosesAnInstanceNorLetsAStrangerHaveIt(t *testing.T) {
 	first, _ := look()
 	wantCode(t, "the takeover", connect("team").Register("orders", At("a", nil)), 403)
 	// A member renews such a lease every 5 s.
-	awaitTimer(t, "the lease runs down", func() bool {
+	must.Happen(t, "the lease runs down", func() bool {
 		left, renewed := look()
 		if renewed {
 			t.Fatal("a user without the right renews the lease")
@@ -101,7 +101,7 @@ func TestWithoutAMarginOnlyWhatClientsAskForAgainStays(t *testing.T) {
 	client := must.Return[*clientv3.Client](t)(member.Connect())
 	defer client.Close()
 	keys := func() int64 {
-		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count
+		return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix())).Count
 	}
 	for _, names := range [][]string{{"orders", "kept", "dropped"}, {"orders", "other"}} {
 		connection := Connect(t, web.Address, clientIP)
@@ -130,7 +130,7 @@ func onlyDroppedGoes(t *testing.T, web HTTP, others ...string) {
 		must.Succeed(t, web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {name}}, &list))
 		return list.addresses()
 	}
-	awaitTimer(t, "the dropped instance goes", func() bool { return addresses("dropped") == "" })
+	must.Happen(t, "the dropped instance goes", func() bool { return addresses("dropped") == "" })
 	for _, name := range others {
 		if got := addresses(name); got != "a:80" {
 			t.Errorf("%s has %q", name, got)
@@ -173,7 +173,7 @@ func TestARefusedRegistrationByHTTPLeavesNoLease(t *testing.T) {
 	setLimit(t, client, "--keys=1")
 	wantCode(t, "two keys", changeByHTTP(web, "POST", "a", "metadata=preserved.heart.beat.timeout=600000,preserved.ip.delete.timeout=600000"), 429)
 	must.Happen(t, "its leases end", func() bool {
-		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases) == 0
+		return len(must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(must.Context(t))).Leases) == 0
 	})
 }
 
@@ -186,7 +186,7 @@ func TestASpareKeyPassesALimitAPolicyAndARefusedUpdate(t *testing.T) {
 	wantCode(t, "a larger batch", first.Register("orders", At("a", nil), At("b", nil)), 500)
 	must.Succeed(t, Connect(t, web.Address, clientIP).Register("orders", At("a", nil)))
 	must.Happen(t, "the first worker has its spare key", func() bool {
-		return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
+		return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), "/nacos/service/", clientv3.WithPrefix())).Count == 2
 	})
 }
 
@@ -199,7 +199,7 @@ func TestABeatNeedsNoRoomToRestoreHealth(t *testing.T) {
 	must.Succeed(t, changeByHTTP(web, "POST", "a", "metadata=preserved.ip.delete.timeout%3D600000"))
 	const key = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80+healthy"
 	wasHealthy := func() bool {
-		return must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), key)).Deleted == 1
+		return must.Return[*clientv3.DeleteResponse](t)(client.Delete(must.Context(t), key)).Deleted == 1
 	}
 	wasHealthy()
 	setLimit(t, client, "--keys=1")

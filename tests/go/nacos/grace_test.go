@@ -15,7 +15,7 @@ import (
 
 func grantServices(t *testing.T, root *clientv3.Client, prefix string) {
 	prefix = "/nacos/service/" + prefix
-	_, err := root.RoleGrantPermission(patient(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), clientv3.PermissionType(clientv3.PermReadWrite))
+	_, err := root.RoleGrantPermission(must.Context(t), "team", prefix, clientv3.GetPrefixRangeEnd(prefix), clientv3.PermissionType(clientv3.PermReadWrite))
 	must.Succeed(t, err)
 }
 
@@ -30,12 +30,12 @@ func startProviders(t *testing.T, flags ...string) (*launcher.Member, *clientv3.
 
 // ageOfLeases returns the seconds since all leases were last renewed.
 func ageOfLeases(t *testing.T, root *clientv3.Client) (age int64) {
-	leases := must.Return[*clientv3.LeaseLeasesResponse](t)(root.Leases(patient(t))).Leases
+	leases := must.Return[*clientv3.LeaseLeasesResponse](t)(root.Leases(must.Context(t))).Leases
 	if len(leases) == 0 {
 		t.Fatal("the instance has gone")
 	}
 	for _, lease := range leases {
-		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(root.TimeToLive(patient(t), lease.ID))
+		times := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(root.TimeToLive(must.Context(t), lease.ID))
 		age = max(age, times.GrantedTTL-times.TTL)
 	}
 	return age
@@ -48,26 +48,26 @@ func TestARefusedBeatCountsOnlySoonAfterTokensHaveEnded(t *testing.T) {
 		counts bool
 	}{
 		"the same password": {func(root *clientv3.Client) error {
-			_, err := root.UserChangePassword(patient(t), "team", launcher.Password)
+			_, err := root.UserChangePassword(must.Context(t), "team", launcher.Password)
 			return err
 		}, true},
 		"off and on": {func(root *clientv3.Client) error {
-			_, offErr := root.AuthDisable(patient(t))
-			_, onErr := root.AuthEnable(patient(t))
+			_, offErr := root.AuthDisable(must.Context(t))
+			_, onErr := root.AuthEnable(must.Context(t))
 			return errors.Join(offErr, onErr)
 		}, true},
 		"the user is made again": {func(root *clientv3.Client) error {
-			_, deleteErr := root.UserDelete(patient(t), "team")
-			_, addErr := root.UserAdd(patient(t), "team", launcher.Password)
-			_, grantErr := root.UserGrantRole(patient(t), "team", "team")
+			_, deleteErr := root.UserDelete(must.Context(t), "team")
+			_, addErr := root.UserAdd(must.Context(t), "team", launcher.Password)
+			_, grantErr := root.UserGrantRole(must.Context(t), "team", "team")
 			return errors.Join(deleteErr, addErr, grantErr)
 		}, true},
 		"the user is deleted": {func(root *clientv3.Client) error {
-			_, err := root.UserDelete(patient(t), "team")
+			_, err := root.UserDelete(must.Context(t), "team")
 			return err
 		}, false},
 		"a role is added": {func(root *clientv3.Client) error {
-			_, err := root.RoleAdd(patient(t), "other")
+			_, err := root.RoleAdd(must.Context(t), "other")
 			return err
 		}, false},
 	} {
@@ -104,7 +104,7 @@ func TestARefusedRegistrationRenewsTheEarlierLease(t *testing.T) {
 		return connection.Register("orders", instances...)
 	}
 	must.Succeed(t, register(team.Token, At("b", nil)))
-	must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(patient(t), "team", launcher.Password))
+	must.Return[*clientv3.AuthUserChangePasswordResponse](t)(root.UserChangePassword(must.Context(t), "team", launcher.Password))
 	must.Succeed(t, member.Restart())
 	ageAfter := func(token string) int64 {
 		wantCode(t, "the registration", register(token, At("a", nil), At("b", nil)), 403)

@@ -18,7 +18,7 @@ func wantNoKeys(t *testing.T, cluster *launcher.Cluster) {
 	etcd, err := cluster.Connect(cluster.Endpoints()...)
 	must.Succeed(t, err)
 	defer etcd.Close()
-	found, err := etcd.Get(patient(t), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	found, err := etcd.Get(must.Context(t), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	must.Succeed(t, err)
 	if len(found.Kvs) != 0 {
 		t.Errorf("refused requests have written %v", found.Kvs)

@@ -59,7 +59,7 @@ func TestTheWeightAndTheSwitchMoveWithAnInstanceAndBack(t *testing.T) {
 	startMirror(t, onlyVersion3(t, from), to.Address)
 	await := func(what string, holds func(instance) bool) {
 		t.Helper()
-		awaitTimer(t, what, func() bool {
+		must.Happen(t, what, func() bool {
 			var one instance
 			err := to.JSON("GET", instancePath, url.Values{"serviceName": {"orders"}, "ip": {"a"}, "port": {"80"}}, &one)
 			return (err == nil || CodeOf(err) == 404) && holds(one)
@@ -90,7 +90,7 @@ func TestAnEditedCopyInNacosFollowsItsOriginalAgain(t *testing.T) {
 	awaitInstances(t, nacos, "a:80")
 	must.Succeed(t, errors.Join(changeByHTTP(nacos, "PATCH", "a", "metadata=version=edited"),
 		changeByHTTP(datum, "POST", "a", "ephemeral=false&metadata=version=2")))
-	awaitTimer(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
+	must.Happen(t, "the new version", func() bool { return listed(t, nacos).Hosts[0].Metadata["version"] == "2" })
 }
 
 // In Nacos, the delete of an operator's metadata can reset the weight and the switch.
@@ -123,10 +123,10 @@ func TestTheMirrorSetsASwitchAgainThatDatumHasLost(t *testing.T) {
 	const copied = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80"
 	for range 2 {
 		must.Happen(t, "the copy and its switch", func() bool {
-			return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), copied, clientv3.WithPrefix())).Count == 2
+			return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), copied, clientv3.WithPrefix())).Count == 2
 		})
 		// As in a restore of an older backup.
-		must.Return[*clientv3.DeleteResponse](t)(client.Delete(patient(t), copied, clientv3.WithPrefix()))
+		must.Return[*clientv3.DeleteResponse](t)(client.Delete(must.Context(t), copied, clientv3.WithPrefix()))
 	}
 }
 
@@ -281,7 +281,7 @@ func TestAProviderThatBecomesEphemeralLeavesNoPersistentCopy(t *testing.T) {
 			old := HTTP{Address: Start(t, 1).Member(0).NacosAddress}
 			const key = "/nacos/service/public/DEFAULT_GROUP/orders/DEFAULT#a#80"
 			stored := func() []*mvccpb.KeyValue {
-				return must.Return[*clientv3.GetResponse](t)(client.Get(patient(t), key)).Kvs
+				return must.Return[*clientv3.GetResponse](t)(client.Get(must.Context(t), key)).Kvs
 			}
 			must.Succeed(t, changeByHTTP(old, "POST", "a", "ephemeral=false&weight=0.10000000149011612"))
 			startMirror(t, old.Address, web.Address)
@@ -311,7 +311,7 @@ func TestUnderALimitOfRequestsCopiesOutlastTheirSource(t *testing.T) {
 	setLimit(t, client, "--requests=1")
 	must.Succeed(t, from.Kill9())
 	time.Sleep(65 * time.Second)
-	if leases := must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(patient(t))).Leases; len(leases) != 60 {
+	if leases := must.Return[*clientv3.LeaseLeasesResponse](t)(client.Leases(must.Context(t))).Leases; len(leases) != 60 {
 		t.Errorf("the copies have %d leases", len(leases))
 	}
 }

@@ -70,7 +70,7 @@ func TestProbesFollowTheInstancesOfTheListedNetworks(t *testing.T) {
 	web := HTTP{Address: member.NacosAddress}
 	awaitHealthy := func(healthy int) {
 		t.Helper()
-		awaitTimer(t, fmt.Sprint(healthy, " are healthy"), func() bool {
+		must.Happen(t, fmt.Sprint(healthy, " are healthy"), func() bool {
 			var list service
 			return web.JSON("GET", instancePath+"/list", url.Values{"serviceName": {"orders"}, "healthyOnly": {"true"}}, &list) == nil &&
 				len(list.Hosts) == healthy &&
@@ -131,7 +131,7 @@ func TestAProbeFollowsRedirectsOnlyOnItsOwnServer(t *testing.T) {
 		wanted[port] = passes
 		must.Succeed(t, changeByHTTP(web, "POST", "127.0.0.1", fmt.Sprint("ephemeral=false&port=", port, "&healthy=", !passes)))
 	}
-	awaitTimer(t, "each has changed its health", func() bool {
+	must.Happen(t, "each has changed its health", func() bool {
 		var all struct{ List []instance }
 		must.Succeed(t, web.JSON("GET", "/nacos/v1/ns/catalog/instances", url.Values{"serviceName": {"orders"}, "pageNo": {"1"}, "pageSize": {"99"}}, &all))
 		return len(all.List) == len(wanted) && !slices.ContainsFunc(all.List, func(one instance) bool { return one.Healthy != wanted[one.Port] })
@@ -156,7 +156,7 @@ func TestProbesHaveABoundedRate(t *testing.T) {
 	}
 	writers.Wait()
 	must.Succeed(t, errors.Join(failures...))
-	awaitTimer(t, "all are unhealthy", func() bool {
+	must.Happen(t, "all are unhealthy", func() bool {
 		return must.Return[float64](t)(member.Metric(`datum_nacos_instances{state="unhealthy"}`)) == instances
 	})
 	if probes := must.Return[float64](t)(member.Metric(`datum_nacos_probes_total{result="failed"}`)); probes > 200*time.Since(begin).Seconds() {

@@ -52,7 +52,7 @@ func TestPythonsClientWithoutAStreamReconnectsOnce(t *testing.T) {
 			t.Errorf("%s, a check and a query start a reconnect: %v", first, got)
 		}
 		if first == check {
-			awaitTimer(t, "a client that has missed the error gets it again", func() bool { return reconnects(query) })
+			must.Happen(t, "a client that has missed the error gets it again", func() bool { return reconnects(query) })
 		}
 	}
 }
@@ -179,7 +179,7 @@ func TestAClientCannotMarkItsCallsAsUncounted(t *testing.T) {
 	kv := etcdserverpb.NewKVClient(client.ActiveConnection())
 	for _, mark := range []rawHeader{"datum\nuncounted", "datum-uncounted"} {
 		must.Happen(t, "a marked call fails", func() bool {
-			_, err := kv.Put(patient(t), &etcdserverpb.PutRequest{Key: []byte("/nacos/x")}, grpc.PerRPCCredentials(mark))
+			_, err := kv.Put(must.Context(t), &etcdserverpb.PutRequest{Key: []byte("/nacos/x")}, grpc.PerRPCCredentials(mark))
 			return err != nil
 		})
 	}
@@ -199,9 +199,9 @@ func TestATakeoverWithoutTheRightCountsTowardsALimit(t *testing.T) {
 	must.Succeed(t, earlier.Register("orders", At("a", nil)))
 	must.Succeed(t, registerInMany(earlier))
 	must.Succeed(t, member.Restart())
-	must.Return[*clientv3.AuthDisableResponse](t)(root.AuthDisable(patient(t)))
+	must.Return[*clientv3.AuthDisableResponse](t)(root.AuthDisable(must.Context(t)))
 	setLimit(t, root, "--requests=1")
-	must.Return[*clientv3.AuthEnableResponse](t)(root.AuthEnable(patient(t)))
+	must.Return[*clientv3.AuthEnableResponse](t)(root.AuthEnable(must.Context(t)))
 	stranger := connect("team")
 	must.Happen(t, "the limit refuses", func() bool {
 		if stranger.Register("orders", At("a", nil)) == nil {

@@ -26,7 +26,7 @@ var (
 
 // startWithRights returns a cluster with the three configurations, and the user "team".
 func startWithRights(t *testing.T, members int, flags ...string) (*launcher.Cluster, *clientv3.Client) {
-	cluster, ctx := Start(t, members, flags...), patient(t)
+	cluster, ctx := Start(t, members, flags...), must.Context(t)
 	for _, config := range []Config{writable, readable, hidden} {
 		publish(t, HTTP{Address: cluster.Member(0).NacosAddress}, config, "one")
 	}
@@ -98,7 +98,7 @@ func TestRightsAreThoseOfTheKeys(t *testing.T) {
 			t.Errorf("of a hidden, an illegal and a readable one, these differ: %v, %v", differing, err)
 		}
 	}
-	_, err = root.UserRevokeRole(patient(t), "team", "team")
+	_, err = root.UserRevokeRole(must.Context(t), "team", "team")
 	must.Succeed(t, err)
 	for _, client := range clientsWith(t, member, team.Token) {
 		wantNoAccess(t, client, writable)
@@ -165,7 +165,7 @@ func TestATokenHoldsOnEachMemberAndAfterARestart(t *testing.T) {
 // While authentication is off, a log-in gets no token of the cluster.
 func TestAFollowerThatLagsIssuesARealToken(t *testing.T) {
 	t.Parallel()
-	cluster, ctx := Start(t, 3), patient(t)
+	cluster, ctx := Start(t, 3), must.Context(t)
 	follower, err := cluster.Follower(ctx)
 	must.Succeed(t, err)
 	etcd, err := cluster.Connect(leaderOf(t, cluster).Endpoint())
@@ -204,7 +204,7 @@ func TestAHiddenConfigurationIsNotPushedBesideAReadableOne(t *testing.T) {
 	_, err = connection.Differing(Known{hidden, MD5("one")}, Known{readable, MD5("one")})
 	must.Succeed(t, err)
 	for _, config := range []Config{hidden, readable} {
-		_, err = root.Put(patient(t), config.Key(), "two")
+		_, err = root.Put(must.Context(t), config.Key(), "two")
 		must.Succeed(t, err)
 	}
 	select {

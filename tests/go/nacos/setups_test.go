@@ -70,8 +70,8 @@ func logInAndEnable(t *testing.T, cluster *launcher.Cluster, passwords ...string
 	etcd, err := cluster.Connect(cluster.Endpoints()...)
 	must.Succeed(t, err)
 	defer etcd.Close()
-	_, userErr := etcd.UserAdd(patient(t), "root", launcher.Password)
-	_, grantErr := etcd.UserGrantRole(patient(t), "root", "root")
+	_, userErr := etcd.UserAdd(must.Context(t), "root", launcher.Password)
+	_, grantErr := etcd.UserGrantRole(must.Context(t), "root", "root")
 	must.Succeed(t, errors.Join(userErr, grantErr))
 	for _, password := range passwords {
 		client, err := HTTP{Address: cluster.Member(0).NacosAddress}.LogIn("root", password)
@@ -80,7 +80,7 @@ func logInAndEnable(t *testing.T, cluster *launcher.Cluster, passwords ...string
 		publish(t, client, writable, "one")
 		tokens = append(tokens, client.Token)
 	}
-	_, err = etcd.AuthEnable(patient(t))
+	_, err = etcd.AuthEnable(must.Context(t))
 	must.Succeed(t, err)
 	return tokens
 }

@@ -7,8 +7,6 @@ package sync
 import (
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 
@@ -46,23 +44,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-var awake = regexp.MustCompile(`(?m)^State:\s+[RS]`)
-
-// freeze returns when all threads have stopped. On a busy machine, they go on for a while after the signal.
-func freeze(programs ...*rig.Program) {
-	rig.SignalAll(programs, syscall.SIGSTOP)
-	for _, program := range programs {
-		must.Happen(program, "the program stops", func() bool {
-			threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", program.Command.Process.Pid))
-			for _, thread := range threads {
-				if status, _ := os.ReadFile(thread); awake.Match(status) {
-					return false
-				}
-			}
-			return true
-		})
-	}
-}
+func freeze(programs ...*rig.Program) { rig.SignalAll(programs, syscall.SIGSTOP) }
 
 func thaw(programs ...*rig.Program) { rig.SignalAll(programs, syscall.SIGCONT) }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
 
@@ -94,9 +95,13 @@ func Run(t testing.TB, directory, line string, environment []string) *Program {
 	return Start(t, command)
 }
 
+// SignalAll also waits for the effect of a SIGSTOP.
 func SignalAll(programs []*Program, signal syscall.Signal) {
 	for _, program := range programs {
 		must.Succeed(program, program.Command.Process.Signal(signal))
+		if signal == syscall.SIGSTOP {
+			must.Succeed(program, launcher.AwaitPause(program.Command.Process.Pid))
+		}
 	}
 }
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "rocksdb/db.h"
+#include "store/engine/rocks_offline.h"
 #include "store/format/keys.h"
 #include "tests/unit/store/file_damage.h"
 
@@ -108,11 +108,7 @@ TEST(RocksEngineTest, ReplacedFilesLeaveTheDiskAlthoughAReadOutlivedTheirCompact
 
 TEST(RocksEngineTest, TheFamiliesOfFormat3ExistOnlyAfterTheirFirstWrite) {
   const std::string directory = Directory("late-families");
-  const auto has_values = [&] {
-    std::vector<std::string> families;
-    EXPECT_TRUE(rocksdb::DB::ListColumnFamilies({}, directory, &families).ok());
-    return std::ranges::count(families, "value") == 1;
-  };
+  const auto has_values = [&] { return std::ranges::count(FamiliesOf(directory), "value") == 1; };
   std::unique_ptr<Engine> engine = Open(directory).value();
   const auto before = engine->NewView();
   EXPECT_EQ(ValueOf(*engine, Family::kValue, "a"), "(none)");
