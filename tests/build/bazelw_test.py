@@ -89,7 +89,7 @@ class BazelwTest(unittest.TestCase):
         self.assertRegex(self.bazelw("run", "//server"), r"takes about \d+ minutes")
         self.assertEqual((self.bazelw("run", "//server"), self.calls("sudo")), ("", []))
         self.assertNotIn("minutes", self.bazelw("test", "//tests/docs:all"))
-        self.assertIn("all tests takes about", self.bazelw("test", "//..."))
+        self.assertIn("running the tests then takes about", self.bazelw("test", "//..."))
 
     def test_a_wrong_version_is_named_and_nothing_is_installed(self):
         for version in ("6.11.4-3", "8.3.2-1", "10.4.2-1"):
