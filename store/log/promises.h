@@ -39,7 +39,7 @@ class Promises final : public raft::PromiseStore {
   // the process ended after it installed a snapshot and before it saved the snapshot's term.
   void RaiseTerm(raft::Term term);
 
-  // Empty until SaveIdentity was called in this data directory.
+  // Empty until an identity was saved in this data directory.
   const std::optional<datum::disk::Identity>& identity() const { return identity_; }
   void SaveIdentity(const datum::disk::Identity& identity);
 
@@ -47,7 +47,7 @@ class Promises final : public raft::PromiseStore {
   const std::string& notes() const { return notes_; }
   void SaveNotes(std::string notes);
 
-  // Saves all three in one write, so that no crash leaves an identity without its term and vote.
+  // Uses one write, so that no crash leaves an identity without its notes, term and vote.
   void SaveStart(const datum::disk::Identity& identity, std::string notes,
                  const raft::HardState& hard_state);
 

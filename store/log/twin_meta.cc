@@ -80,6 +80,7 @@ void TwinMeta::TakeNewest() {
   for (const Copy& copy : copies_) {
     for (const auto& [name, stored] : copy.records) names.insert(name);
   }
+  MetaRecords repairs[2];
   for (const std::string& name : names) {
     const std::string* const stored[] = {Find(copies_[0].records, name),
                                          Find(copies_[1].records, name)};
@@ -87,13 +88,15 @@ void TwinMeta::TakeNewest() {
                       (stored[1] != nullptr && NumberOf(*stored[1]) > NumberOf(*stored[0]));
     const std::string& newest = *stored[newer];
     const std::string* const other = stored[1 - newer];
-    if (other == nullptr || *other != newest) {
-      copies_[1 - newer].store->PutDurably(name, newest);
-    }
+    if (other == nullptr || *other != newest) repairs[1 - newer][name] = newest;
     records_[name] = WithoutNumber(newest);
     last_write_ = std::max(last_write_, NumberOf(newest));
   }
-  for (Copy& copy : copies_) copy.records.clear();
+  for (int i = 0; i < 2; ++i) {
+    // In one write, because records that were saved together must stay together.
+    if (!repairs[i].empty()) copies_[i].store->PutAllDurably(repairs[i]);
+    copies_[i].records.clear();
+  }
 }
 
 absl::StatusOr<MetaRecords> TwinMeta::ReadAll() {

@@ -179,9 +179,8 @@ absl::Status SimHost::Record(const Decision& decision) {
   Data& data = machine_.disk.data;
   if (decision.action != Action::kRecord) data.term = decision.hard_state.current_term.value();
   data.notes = decision.notes;
-  RETURN_IF_ERROR(MayBeKilled());
   data.identity = decision.identity;
-  return absl::OkStatus();
+  return MayBeKilled();
 }
 
 void SimHost::Force() {

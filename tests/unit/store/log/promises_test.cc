@@ -199,6 +199,21 @@ TEST_F(TwinMetaTest, AnOlderCopyIsRepaired) {
   }
 }
 
+TEST_F(TwinMetaTest, AStartThatReachedOnlyTheFirstCopyIsRepairedWhole) {
+  datum::disk::Identity identity;
+  identity.set_member_id(5);
+  const std::string notes = identity.SerializeAsString();  // any message will do
+  Start().value()->SaveStart(identity, notes, StateOf(7, raft::NodeId(3)));
+  for (int lost : {1, 0}) {
+    disks_[lost].records = {};
+    const auto promises = Start().value();
+    ASSERT_TRUE(promises->identity().has_value());
+    EXPECT_EQ(promises->identity()->member_id(), 5u);
+    EXPECT_EQ(promises->notes(), notes);
+    EXPECT_EQ(promises->hard_state(), StateOf(7, raft::NodeId(3)));
+  }
+}
+
 // Records as older versions wrote them, before there was a copy.
 TEST_F(TwinMetaTest, RecordsWithoutANumberAreRead) {
   datum::disk::HardState record;
