@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# go_test.sh PACKAGE [FILE...]: builds the tests of a Go package, and runs them with
+# go_test.sh PACKAGE [ARGUMENT...]: builds the tests of a Go package, and gives the arguments to
 # run_go_tests.py. The macro go_test (defs.bzl) sets the variables GO_TEST_*.
 set -euo pipefail
 package=$1

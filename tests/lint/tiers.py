@@ -71,8 +71,12 @@ def check(root: Path, paths: list[str], targets: list[Target]) -> Iterator[str]:
         yield from check_target(target, scripts)
         if "go_test" in target.tags:
             run |= go_tests_of(root, target)
-    yield from check_go({Path(path): (root / path).read_text()
-                         for path in paths if path.endswith(".go")}, run)
+    sources = {Path(path): (root / path).read_text() for path in paths if path.endswith(".go")}
+    yield from check_go(sources, run)
+    present = {(path.parent, name) for path, text in sources.items()
+               for name in go_source.tests_in(text)}
+    for package, name in sorted(run - present):
+        yield f"{package}: a go_test names {name}, but there is no such test"
 
 
 def main() -> int:

@@ -31,7 +31,8 @@ def check(files, rules):
 
 def offences(path, name, more=""):
     source = f"package p\n\n// {name} is a test.\nfunc {name}(t *testing.T) {{\n}}\n{more}"
-    return check({"parts/a_test.go": "", path: source}, GO_RULES)
+    return check({"parts/a_test.go": "", "parts/c_test.go": "func TestNamed(t *testing.T) {}",
+                  path: source}, GO_RULES)
 
 
 class TargetsTest(unittest.TestCase):
@@ -64,6 +65,7 @@ class GoTestsTest(unittest.TestCase):
 
     def test_a_target_may_name_a_test_or_leave_it_out(self):
         self.assertEqual(offences("parts/b_test.go", "TestNamed"), "")
+        self.assertIn("names TestNamed, but", check({"parts/a_test.go": ""}, GO_RULES))
         self.assertIn("no target runs TestLeftOut", offences("whole/a_test.go", "TestLeftOut"))
 
     def test_a_renamed_test_fails(self):

@@ -21,16 +21,16 @@ func TestTheGoLibraryWorksAsItsReadmeSays(t *testing.T) {
 func TestTheJavaClientWorksAsItsReadmeSays(t *testing.T) {
 	t.Parallel()
 	project := projects.FromPages(t, nil, "client/java/README.md")
-	r := followShop(t, project, "java -cp 'lib/*:.' Shop")
+	followShop(t, project, "java -cp 'lib/*:.' Shop")
 
 	// The example of the stubs. The README's command for it builds the library again.
 	script := `sed s/datum-config/datum-client/ pom.xml >stubs.xml
 		mvn -q -f stubs.xml -DoutputDirectory=stubs ` + projects.CopyDependencies + `
 		java -cp 'stubs/*' dev.datum.client.example.Example --endpoints="$ENDPOINTS"`
 	if must.RunLong() {
-		r = rig.New(t, 3)
 		script = `cd datum/client/java; mvn -q package exec:java -Dexec.args=--endpoints="$ENDPOINTS"`
 	}
+	r := rig.New(t, 3)
 	output := projects.Build(t, project, script, "ENDPOINTS="+strings.Join(r.Endpoints(), ","))
 	if reads := strings.Count(output, "written through"); reads != len(r.Members)*len(r.Members) {
 		t.Fatalf("the example has not read each write through each member:\n%s", output)
@@ -38,7 +38,7 @@ func TestTheJavaClientWorksAsItsReadmeSays(t *testing.T) {
 }
 
 // followShop takes the README's application through a change, a bad value and a restart of its member.
-func followShop(t *testing.T, project, line string) *rig.Rig {
+func followShop(t *testing.T, project, line string) {
 	r := rig.New(t, 1)
 	apply := func(code int, orders string) string {
 		release := rig.Files{"db.yaml": "host: db1", "limits.json": `{"orders": ` + orders + "}"}
@@ -59,5 +59,4 @@ func followShop(t *testing.T, project, line string) *rig.Rig {
 	if !slices.Equal(used, []string{"host db1 orders 1", "host db1 orders 2", "host db1 orders 3"}) {
 		t.Fatalf("the application has used %q", used)
 	}
-	return r
 }

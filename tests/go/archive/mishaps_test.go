@@ -126,13 +126,14 @@ func TestStartsWithALateClockHideNoEarlierTime(t *testing.T) {
 func TestAStepBackDuringAnElectionIsRecorded(t *testing.T) {
 	t.Parallel()
 	l := &lone{Archive: newArchive(t), t: t, clock: calendar.New(t, 0)}
-	cluster := must.Return[*launcher.Cluster](t)(launcher.StartWith(launcher.Options{
-		Members: 2, Binary: l.build.Server, Places: []launcher.Place{{Environment: l.clock.Environment}}}))
-	cluster.EndWith(t)
+	cluster := launcher.ForTestWith(t, launcher.Options{Members: 2, Places: []launcher.Place{{Environment: l.clock.Environment}}})
 	l.member = cluster.Member(1)
 	l.expect("OK", "put", "/key", "value")
-	// Until the newest format is in use, and both members have read the calendar.
-	time.Sleep(3 * time.Second)
+	for _, member := range cluster.Members {
+		must.Happen(t, member.Name+" reads the calendar", func() bool {
+			return errorOf(os.Stat(member.DataDir()+"/log/calendar")) == nil
+		})
+	}
 	must.Succeed(t, cluster.Member(0).Kill9())
 	time.Sleep(3 * time.Second)
 	l.clock.Set(-time.Minute)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -47,7 +46,7 @@ func (k kind) String() string {
 func onEachMember(t *testing.T, check func(w world)) {
 	for _, kind := range []kind{{1, false}, {3, false}, {1, true}, {3, true}} {
 		cluster := clusterOfKind(t, kind)
-		deadline, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		deadline, cancel := context.WithTimeout(context.Background(), must.Patience)
 		defer cancel()
 		leader, err := cluster.Leader(deadline)
 		if err != nil {
@@ -76,7 +75,7 @@ func onEachMember(t *testing.T, check func(w world)) {
 					t.Fatal(err)
 				}
 				defer client.Close()
-				patience, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+				patience, cancel := context.WithTimeout(context.Background(), must.Patience)
 				defer cancel()
 				check(world{t, client, member.Endpoint(), t.Name() + "/", patience})
 			})
@@ -422,7 +421,7 @@ func TestWatchLeaseAndLock(t *testing.T) {
 // Every member returns an acknowledged write in its next linearizable read.
 func TestEveryMemberSeesAnAcknowledgedWrite(t *testing.T) {
 	cluster := clusterOf(t, 3)
-	deadline, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	deadline, cancel := context.WithTimeout(context.Background(), must.Patience)
 	defer cancel()
 	var clients []*clientv3.Client
 	for _, endpoint := range cluster.Endpoints() {

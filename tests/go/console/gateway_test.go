@@ -12,15 +12,12 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
-
-const patience = time.Minute
 
 var flags = []string{"--election-timeout=2000", "--heartbeat-interval=100", "--bcrypt-cost=4"}
 
@@ -62,7 +59,7 @@ func (c caller) post(path string, request, response any) error {
 	if c.member.Certificates != nil {
 		transport.TLSClientConfig = c.member.Certificates.ForClients()
 	}
-	answer, err := (&http.Client{Transport: transport, Timeout: patience}).Do(post)
+	answer, err := (&http.Client{Transport: transport, Timeout: must.Patience}).Do(post)
 	if err != nil {
 		return err
 	}
@@ -96,7 +93,7 @@ func codeOf(err error) int {
 }
 
 func inTime(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*must.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }

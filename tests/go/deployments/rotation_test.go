@@ -80,7 +80,7 @@ func requestsWithoutFailure(t *testing.T, endpoints []string, security *tls.Conf
 				}
 				for range 20 {
 					// A request that has begun may end.
-					call, end := context.WithTimeout(context.Background(), 10*time.Second)
+					call, end := context.WithTimeout(context.Background(), patience)
 					key := fmt.Sprint(endpoint, i)
 					if _, err := client.Put(call, key, "v"); err != nil {
 						t.Errorf("%s: put: %v", endpoint, err)

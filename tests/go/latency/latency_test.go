@@ -41,12 +41,6 @@ func start(t *testing.T) (context.Context, *launcher.Cluster) {
 	return ctx, cluster
 }
 
-func clientOf(t *testing.T, member *launcher.Member) *clientv3.Client {
-	client := must.Return[*clientv3.Client](t)(member.Connect())
-	t.Cleanup(func() { client.Close() })
-	return client
-}
-
 func leaderOf(ctx context.Context, t *testing.T, cluster *launcher.Cluster) *launcher.Member {
 	t.Helper()
 	return must.Return[*launcher.Member](t)(cluster.Leader(ctx))
@@ -59,7 +53,7 @@ func expectSteadyWrites(t *testing.T, cluster *launcher.Cluster) {
 	var clients []*clientv3.Client
 	for _, member := range cluster.Members {
 		if member.Running() {
-			clients = append(clients, clientOf(t, member))
+			clients = append(clients, member.ClientFor(t))
 		}
 	}
 	must.Eventually(t, "steady writes", must.AcrossFault(time.Minute, func(ctx context.Context) error {
@@ -106,7 +100,7 @@ func TestMembersKeepWritingOnLongLinks(t *testing.T) {
 
 func TestALeaseExpiresOnLongLinks(t *testing.T) {
 	ctx, cluster := start(t)
-	client := clientOf(t, leaderOf(ctx, t, cluster))
+	client := leaderOf(ctx, t, cluster).ClientFor(t)
 	cluster.Links.Set(slow.Link{RoundTrip: 500 * time.Millisecond})
 	const ttl = 5
 	var asked time.Time
@@ -138,7 +132,7 @@ func TestLargePutsPassAThinLinkWithoutAnElection(t *testing.T) {
 	var harms []error
 	for range puts {
 		expectSteadyWrites(t, cluster)
-		client := clientOf(t, leaderOf(ctx, t, cluster))
+		client := leaderOf(ctx, t, cluster).ClientFor(t)
 		before := must.Return[*clientv3.GetResponse](t)(client.Get(ctx, "large"))
 		value := make([]byte, 1_400_000)
 		rand.Read(value)
@@ -158,7 +152,7 @@ func TestLargePutsPassAThinLinkWithoutAnElection(t *testing.T) {
 
 // keepWriting writes new keys through a fault. Its result stops that, and returns the acknowledged keys.
 func keepWriting(t *testing.T, member *launcher.Member) (stop func() []string) {
-	client := clientOf(t, member)
+	client := member.ClientFor(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var acknowledged []string
 	var writer sync.WaitGroup
@@ -186,7 +180,7 @@ func TestAllMembersOutliveAPauseThatReachesTheLeaderFirst(t *testing.T) {
 	ctx, cluster := start(t)
 	deposeByDisk(ctx, t, cluster)
 	leader := leaderOf(ctx, t, cluster)
-	must.Return[*clientv3.PutResponse](t)(clientOf(t, leader).Put(ctx, "key", "value"))
+	must.Return[*clientv3.PutResponse](t)(leader.ClientFor(t).Put(ctx, "key", "value"))
 	expectAllToOutliveAPause(t, cluster, leader)
 }
 
@@ -260,7 +254,7 @@ func TestAMemberEndsIfItsDiskDiesBeforeTheFirstWrite(t *testing.T) {
 	follower.Disk.Pause()
 	defer follower.Disk.Resume()
 	for range 2 {
-		must.Return[*clientv3.PutResponse](t)(clientOf(t, leaderOf(ctx, t, cluster)).Put(ctx, "key", "value"))
+		must.Return[*clientv3.PutResponse](t)(leaderOf(ctx, t, cluster).ClientFor(t).Put(ctx, "key", "value"))
 	}
 	expectEndByDisk(t, follower)
 }
@@ -283,7 +277,7 @@ func TestAKilledLeaderWithASlowDiskFindsNoDamage(t *testing.T) {
 		if strings.Contains(leader.Log(), "log damaged") {
 			t.Fatalf("%s reports a damaged log", leader.Name)
 		}
-		client := clientOf(t, leader)
+		client := leader.ClientFor(t)
 		for _, key := range keys {
 			if must.Return[*clientv3.GetResponse](t)(client.Get(ctx, key)).Count != 1 {
 				t.Fatalf("%s has lost %s", leader.Name, key)
@@ -296,7 +290,7 @@ func TestAKilledLeaderWithASlowDiskFindsNoDamage(t *testing.T) {
 func anonymousClient(t *testing.T, flags ...string) *clientv3.Client {
 	cluster := startInTurn(t, launcher.Options{Members: 1, Flags: flags})
 	must.Succeed(t, cluster.TurnOnAuthentication(t.Context()))
-	return clientOf(t, cluster.Member(0))
+	return cluster.Member(0).ClientFor(t)
 }
 
 func TestTheMemberListNeedsAUser(t *testing.T) {

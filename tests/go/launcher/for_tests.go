@@ -5,8 +5,10 @@ package launcher
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -23,7 +25,10 @@ func (c *Cluster) End(t testing.TB) {
 }
 
 // EndWith calls End when the test ends.
-func (c *Cluster) EndWith(t testing.TB) { t.Cleanup(func() { c.End(t) }) }
+func (c *Cluster) EndWith(t testing.TB) {
+	t.Cleanup(func() { c.End(t) })
+	showLogsBeforeTheTimeout(t, c.Members...)
+}
 
 // WipedForTest returns members that do not run, and have no data directories.
 func WipedForTest(t testing.TB, n int) *Cluster {
@@ -45,12 +50,29 @@ func ProgramForTest(t testing.TB, name, binary string, flags ...string) *Member 
 
 // EndWith kills a Program when the test ends. A failed test shows the end of the log.
 func (m *Member) EndWith(t testing.TB) {
+	showLogsBeforeTheTimeout(t, m)
 	t.Cleanup(func() {
 		m.showLogOfAFailure(t)
 		if m.Running() {
 			_ = m.Kill9() // fails only if the process has just ended
 		}
 	})
+}
+
+// When a test hangs, Go ends the process without any cleanup.
+func showLogsBeforeTheTimeout(t testing.TB, members ...*Member) {
+	test, ok := t.(interface{ Deadline() (time.Time, bool) })
+	if !ok {
+		return
+	}
+	if deadline, has := test.Deadline(); has {
+		timer := time.AfterFunc(time.Until(deadline)-time.Second, func() {
+			for _, m := range members {
+				fmt.Printf("%s: the end of the log of %s:\n%s\n", t.Name(), m.Name, m.LogTail(linesOfAFailure))
+			}
+		})
+		t.Cleanup(func() { timer.Stop() })
+	}
 }
 
 func (m *Member) showLogOfAFailure(t testing.TB) {

@@ -23,7 +23,7 @@ func Repetitions[T any](usual, long T) T {
 // root and no programs of other projects, also on a machine that has them.
 func OutsideTheDefaultTier(why string) error {
 	if os.Getenv("DATUM_TIER") == "default" {
-		return fmt.Errorf("this test %s, so add it to `further` in its go_test", why)
+		return fmt.Errorf("this test %s, so it runs only in the target *_further_test; name it in `further` of its go_test", why)
 	}
 	return nil
 }

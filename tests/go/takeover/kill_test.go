@@ -95,7 +95,7 @@ func TestThreeMembersThatAreKilledAgainAndAgainAgree(t *testing.T) {
 	put(t, cluster.Member(0), "newest")
 	kill(t, datum(), cluster.Members...)
 	starts := map[string]int{}
-	for end, complete := time.Now().Add(4*patience), 0; complete < 3; time.Sleep(10 * time.Millisecond) {
+	for end, complete := time.Now().Add(4*must.Patience), 0; complete < 3; time.Sleep(10 * time.Millisecond) {
 		complete = 0
 		for _, member := range cluster.Members {
 			switch {

@@ -24,7 +24,7 @@ type writers struct {
 }
 
 func startWriters(t *testing.T, client *clientv3.Client) *writers {
-	ctx, stop := context.WithTimeout(t.Context(), 3*patience)
+	ctx, stop := context.WithTimeout(t.Context(), 3*must.Patience)
 	w := &writers{stop: stop, revisions: map[string]int64{}}
 	for writer := range 8 {
 		w.done.Go(func() {

@@ -23,7 +23,7 @@ func requireEtcdEnds(t *testing.T, member *launcher.Member) {
 	t.Helper()
 	kill(t, etcdServer(t), member)
 	must.Succeed(t, member.Launch())
-	must.Succeed(t, member.WaitEnd(patience))
+	must.Succeed(t, member.WaitEnd(must.Patience))
 	if !strings.Contains(member.LogOfThisProcess(), "invalid database") {
 		t.Fatal("etcd has ended for another reason")
 	}

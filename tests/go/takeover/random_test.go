@@ -35,7 +35,7 @@ type caller struct {
 func newCaller(t *testing.T, member *launcher.Member) *caller {
 	connection, err := grpc.NewClient(member.Endpoint(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must.Succeed(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), must.Patience)
 	t.Cleanup(func() { cancel(); connection.Close() })
 	return &caller{t, ctx, connection, map[string]string{}}
 }

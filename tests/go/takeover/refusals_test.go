@@ -95,7 +95,7 @@ func TestAMinorityAndAnotherClusterWait(t *testing.T) {
 		requireEqual(t, path, response.StatusCode, status)
 	}
 	message := make([]byte, 100)
-	must.Succeed(t, systemd.SetDeadline(time.Now().Add(patience)))
+	must.Succeed(t, systemd.SetDeadline(time.Now().Add(must.Patience)))
 	n, _, err := systemd.ReadFrom(message)
 	must.Succeed(t, err)
 	if !strings.HasPrefix(string(message[:n]), "EXTEND_TIMEOUT_USEC=") {

@@ -14,15 +14,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
-
-// For a busy machine.
-const patience = 2 * time.Minute
 
 func stock(t testing.TB, program string) string {
 	t.Helper()
@@ -112,7 +108,7 @@ func requireRefusal(t testing.TB, member *launcher.Member, reason string, flags 
 	t.Helper()
 	before := filesOfEtcd(t, member)
 	must.Succeed(t, member.Launch(flags...))
-	must.Succeed(t, member.WaitEnd(patience))
+	must.Succeed(t, member.WaitEnd(must.Patience))
 	if log := member.LogOfThisProcess(); member.ExitCode() != 1 || !strings.Contains(log, reason) {
 		t.Fatalf("exit code %d, and %q is wanted in:\n%s", member.ExitCode(), reason, log)
 	}
