@@ -104,6 +104,7 @@ class Client::Line {
     Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     Set(CURLOPT_USERAGENT, "datum");
     Set(CURLOPT_NOSIGNAL, 1L);
+    Set(CURLOPT_TCP_KEEPALIVE, 1L);
     // Otherwise the end of a request waits for a name lookup that hangs.
     Set(CURLOPT_QUICK_EXIT, 1L);
     Set(CURLOPT_BUFFERSIZE, kBufferBytes);

@@ -2,7 +2,6 @@
 
 #include "rpc/client/dialer.h"
 
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -16,72 +15,18 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "rpc/net/socket_file.h"
+#include "rpc/client/names.h"
 
 namespace rpc {
 namespace {
 
-// Several threads look up names, so that one slow lookup does not delay the others.
-constexpr int kLookupThreads = 4;
-constexpr size_t kLookupsMax = 1'000;
-
-struct Place {
-  sockaddr_storage address = {};
-  socklen_t length = 0;
-};
-
 constexpr std::string_view kTlsPrefix = "https://";
-
-// The host in "host:port", without the brackets of an IPv6 address. The names of socket files often
-// have this form too.
-std::string HostOf(std::string_view address) {
-  if (IsSocketFile(address)) address = SocketFilePath(address);
-  std::string host(address.substr(0, address.rfind(':')));
-  if (host.size() >= 2 && host.front() == '[') host = host.substr(1, host.size() - 2);
-  return host;
-}
-
-absl::StatusOr<std::vector<Place>> PlaceOfFile(const std::string& address) {
-  const absl::StatusOr<sockaddr_un> file = SocketFileAddress(SocketFilePath(address));
-  if (!file.ok()) return absl::UnavailableError(file.status().message());
-  std::vector<Place> places(1);
-  places[0].length = sizeof(*file);
-  std::memcpy(&places[0].address, &*file, sizeof(*file));
-  return places;
-}
-
-// Blocks while it looks up a name. `flags` are those of getaddrinfo(3).
-absl::StatusOr<std::vector<Place>> LookUp(const std::string& address, int flags) {
-  if (IsSocketFile(address)) return PlaceOfFile(address);
-  const size_t colon = address.rfind(':');
-  if (colon == std::string::npos) {
-    return absl::UnavailableError(absl::StrCat(address, " is not host:port"));
-  }
-  const std::string host = HostOf(address);
-  addrinfo wanted = {};
-  wanted.ai_socktype = SOCK_STREAM;
-  wanted.ai_flags = AI_NUMERICSERV | flags;
-  addrinfo* first = nullptr;
-  const int failure = getaddrinfo(host.c_str(), address.c_str() + colon + 1, &wanted, &first);
-  if (failure != 0) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot find the address of ", host, ": ", gai_strerror(failure)));
-  }
-  std::vector<Place> places;
-  for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {
-    Place& place = places.emplace_back();
-    place.length = each->ai_addrlen;
-    std::memcpy(&place.address, each->ai_addr, each->ai_addrlen);
-  }
-  freeaddrinfo(first);
-  return places;
-}
 
 // Makes the socket call from the host of `source`, if that is an IP address of this machine and of
 // the socket's family. Otherwise the kernel chooses the address.
 void CallFrom(const std::string& source, int descriptor) {
   if (source.empty()) return;
-  const auto places = LookUp(absl::StrCat(HostOf(source), ":0"), AI_NUMERICHOST);
+  const auto places = PlacesWithoutLookup(absl::StrCat(HostOf(source), ":0"));
   if (!places.ok()) return;
   const Place& place = places->front();
   std::ignore = bind(descriptor, reinterpret_cast<const sockaddr*>(&place.address), place.length);
@@ -125,6 +70,7 @@ class Attempt final : public Loop::Participant {
     if (fd_ < 0) return Fail(errno);
     const int yes = 1;
     setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
+    KeepAlive(fd_);
     CallFrom(source_, fd_);
     const int result =
         connect(fd_, reinterpret_cast<const sockaddr*>(&place.address), place.length);
@@ -186,16 +132,10 @@ class Attempt final : public Loop::Participant {
 }  // namespace
 
 Dialer::Dialer(const std::string& name, const base::Clock* clock, std::shared_ptr<TlsContext> tls)
-    : tls_(std::move(tls)), lookups_(kLookupsMax), loop_(name, clock) {
-  for (int i = 0; i < kLookupThreads; ++i) {
-    lookup_threads_.emplace_back([this] { lookups_.Run(); });
-  }
-}
+    : tls_(std::move(tls)), loop_(name, clock) {}
 
 Dialer::~Dialer() {
-  stops_ = true;
-  lookups_.Stop();
-  for (std::thread& thread : lookup_threads_) thread.join();
+  ForgetLookups(this);
   loop_.RunAndWait([this] { attempts_.clear(); });
 }
 
@@ -206,8 +146,7 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
   if (secure && tls == nullptr) {
     return done(absl::UnavailableError(absl::StrCat(url, ": there is no TLS configuration")));
   }
-  const auto connect = [this, address, tls, timeout,
-                        done = std::move(done)](absl::StatusOr<std::vector<Place>> places) {
+  const auto connect = [this, address, tls, timeout, done = std::move(done)](Places places) {
     if (!places.ok()) return done(places.status());
     auto attempt = std::make_unique<Attempt>(
         &loop_, address, *std::move(places), tls, &refused_by_, timeout,
@@ -219,14 +158,11 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
     attempts_.emplace(raw, std::move(attempt));
     raw->TryNext();
   };
-  absl::StatusOr<std::vector<Place>> numeric = LookUp(address, AI_NUMERICHOST);
+  Places numeric = PlacesWithoutLookup(address);
   if (numeric.ok()) return connect(std::move(numeric));
-  const bool accepted = lookups_.Post([this, address, connect] {
-    if (stops_) return;
-    loop_.Run([connect, places = LookUp(address, 0)] { connect(places); });
+  LookUp(address, this, [this, connect](const Places& places) {
+    loop_.Run([connect, places] { connect(places); });
   });
-  if (!accepted)
-    connect(absl::UnavailableError(absl::StrCat("too many pending name lookups: ", address)));
 }
 
 }  // namespace rpc

@@ -6,17 +6,13 @@
 
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <thread>
-#include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/job_queue.h"
 #include "base/time.h"
 #include "rpc/net/loop.h"
 #include "rpc/net/socket.h"
@@ -50,10 +46,6 @@ class Dialer {
 
  private:
   const std::shared_ptr<TlsContext> tls_;
-  // Looking up a name can take seconds, so it has its own threads.
-  base::JobQueue lookups_;
-  std::vector<std::thread> lookup_threads_;
-  std::atomic<bool> stops_ = false;
   // The attempts to connect. Only the loop's thread uses them.
   std::map<Loop::Participant*, std::unique_ptr<Loop::Participant>> attempts_;
   // The servers that have refused the kernel's source. Only the loop's thread uses this set.

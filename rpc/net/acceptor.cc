@@ -22,6 +22,7 @@
 #include "base/log_values.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "rpc/net/socket.h"
 #include "rpc/net/socket_file.h"
 
 namespace rpc {
@@ -100,6 +101,7 @@ int ListenOn(const addrinfo& place, const AcceptorOptions& options) {
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged, sizeof(unacknowledged));
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytesMax, sizeof(kUnsentBytesMax));
+  KeepAlive(fd);
   if (bind(fd, place.ai_addr, place.ai_addrlen) == 0 && listen(fd, kBacklog) == 0) return fd;
   const int reason = errno;
   close(fd);

@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -34,6 +35,14 @@ Socket::Result PlainSocket::Write(std::string_view bytes) {
 }
 
 void PlainSocket::EndWrite() { shutdown(descriptor_, SHUT_WR); }
+
+void KeepAlive(int descriptor) {
+  const int yes = 1;
+  const int seconds = 15;
+  setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
+  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+}
 
 std::string PeerOf(int descriptor) {
   sockaddr_storage place = {};

@@ -69,6 +69,10 @@ class PlainSocket final : public Socket {
   const int descriptor_;
 };
 
+// Makes the kernel probe a silent TCP connection. Otherwise firewalls and load balancers forget it,
+// and neither side notices.
+void KeepAlive(int descriptor);
+
 // "10.0.0.1:2379" or "[::1]:2379". Empty if the connection has ended.
 std::string PeerOf(int descriptor);
 // Only its IP address. An IPv4 address has its usual form also on an IPv6 socket.
