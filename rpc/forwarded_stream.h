@@ -34,6 +34,7 @@ class ForwardedStream : public Stream {
     stream_->WhenCancelled(std::move(on_cancel));
   }
   std::shared_ptr<MemoryAccount> account() const override { return stream_->account(); }
+  bool SendAway(base::TimePoint hold_until) const override { return stream_->SendAway(hold_until); }
   size_t Write(std::string message) override { return stream_->Write(std::move(message)); }
   size_t WriteShared(SharedMessage message) override {
     return stream_->WriteShared(std::move(message));

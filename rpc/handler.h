@@ -60,6 +60,12 @@ class Call {
   // See server/replica/quota.h. Only a call that the server makes for a client can say so.
   virtual bool may_use_margin() const { return false; }
 
+  // Makes the client repeat the call at another of its endpoints (rpc/server/waiting_room.h). Its
+  // next connection to this server waits until `hold_until` at most. Returns false, and does
+  // nothing, for a client that would not do so. Otherwise the call must be ended without an effect.
+  // Requires: nothing was sent. A stream must be in its opener.
+  virtual bool SendAway(base::TimePoint hold_until) const { return false; }
+
   // The verified sender of a unary call, if the server has noted it here (server/auth/guard.h). The
   // sender of a stream is verified again for each message.
   struct Identity {

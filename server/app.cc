@@ -43,6 +43,7 @@ std::vector<std::string> TicketSecretsOf(const LocalMember& member) {
 
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
+constexpr base::Duration kDrainPatience = std::chrono::milliseconds(250);
 // Those of a standby only read, and a promotion may be waiting.
 constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
 
@@ -256,6 +257,8 @@ void App::Stop() {
   // First, so that a promotion has responded before the grace begins.
   if (is_standby) archiving_.Stop();
   member_.HandOver();
+  // Before any part refuses calls or ends streams, so that clients open those elsewhere.
+  if (!is_standby) listeners_.Drain(kDrainPatience);
 
   announcer_.Stop();
   history_.Stop();

@@ -20,7 +20,9 @@ bool HasAlarm(const State& state, etcdserverpb::AlarmType wanted) {
 }
 
 absl::Status CheckHasState(const Replica& replica) {
-  return replica.status().state_lost ? ErrorStatus(WireError::kStateLost) : absl::OkStatus();
+  const raft::NodeStatus status = replica.status();
+  if (status.steps_back) return ErrorStatus(WireError::kDiskFull);
+  return status.state_lost ? ErrorStatus(WireError::kStateLost) : absl::OkStatus();
 }
 
 // Raft confirms a read also in these cases. A standby is ready for what it serves.

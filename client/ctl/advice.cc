@@ -38,6 +38,9 @@ constexpr Advice kAdvice[] = {
     {"datum: the provider has not verified", kCheckIssuer},
     {"datum: the issuer has no key", kCheckIssuer},
     {"datum: the algorithm", kCheckIssuer},
+    {"database space exceeded",
+     "The quota is used up, or the disks of too many members are nearly full. \"datumctl endpoint "
+     "status --cluster\" says which, and what helps."},
     {"etcdserver: invalid auth token", "Use a newer --auth-jwt-token, or --user."},
     {"etcdserver: permission denied",
      "\"datumctl user get NAME --detail\" shows what a user may do."},

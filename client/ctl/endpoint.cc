@@ -16,6 +16,20 @@
 namespace client {
 namespace {
 
+// This is not among the status's errors, because tools take those for ill health.
+void WarnOfQuota(const std::vector<EndpointStatus>& statuses) {
+  for (const auto& [endpoint, status] : statuses) {
+    const int64_t percent =
+        status.dbsizequota() > 0 ? status.dbsize() * 100 / status.dbsizequota() : 0;
+    if (percent < 80) continue;
+    std::cerr << "Warning: " << percent
+              << "% of the quota is in use, and puts fail when it is full. "
+              << "To drop the history, run: datumctl compaction " << status.header().revision()
+              << "\n";
+    return;
+  }
+}
+
 int Status(Command* command) {
   int code = kDone;
   std::vector<EndpointStatus> statuses;
@@ -30,6 +44,7 @@ int Status(Command* command) {
     code = kFailed;
   }
   command->printer->Status(statuses);
+  WarnOfQuota(statuses);
   return code;
 }
 

@@ -20,6 +20,7 @@
 //   transfer.cc     leadership transfer (thesis 3.10), on request or because a disk stalls
 //   snapshot.cc     sending and installing snapshots, releasing the log
 //   state_check.cc  members whose state is lost or differs from the others'
+//   disk_room.cc    members whose disk is full
 
 #pragma once
 
@@ -139,6 +140,14 @@ class Core {
   Index configuration_index() const { return configurations_.back().first; }
   bool transferring() const { return leading_ && leading_->transfer; }
   bool state_lost() const { return state_lost_; }
+  // True from a start, the loss of the state or a step back until this node has applied what the
+  // leader had committed by then.
+  bool is_behind() const { return is_behind_; }
+  DiskRoom room() const { return room_; }
+  // The disk is nearly full, and the other voters are no quorum with room.
+  bool quorum_lacks_room() const { return room_ != DiskRoom::kEnough && !IsSpared(); }
+  // The disk is full, so this node takes no entries. The other voters commit without it.
+  bool steps_back() const { return room_ == DiskRoom::kFull && !is_leader() && IsSpared(); }
   // True if a leader has heard from a later boot of this node, or from another boot with the same
   // number. Then this data directory is an older copy.
   bool has_later_boot() const { return hard_state_.later_boot >= options_.boot; }
@@ -244,6 +253,7 @@ class Core {
   bool WouldLoseCommitted(const std::vector<EntryRef>& entries) const;
   void AppendFromLeader(const std::vector<EntryRef>& entries);
   void CommitUpTo(Index index);
+  void UpdateBehind();
 
   // persistence.cc
   void OnPersisted(WriteNumber write);
@@ -310,6 +320,11 @@ class Core {
   void FindAgreedDigest(Index index);
   void CompareWithAgreed(StateDigest agreed);
 
+  // disk_room.cc
+  bool CanSpare(NodeId member) const;
+  bool IsSpared() const;
+  bool AvoidsLeadership() const;
+
   bool is_leader() const { return role_ == Role::kLeader; }
 
   CoreOptions options_;
@@ -334,6 +349,12 @@ class Core {
   Index heard_commit_;
   // Heartbeat::needs_receiver.
   bool leader_needs_this_ = false;
+  // Heartbeat::spares_receiver.
+  bool leader_spares_this_ = false;
+  DiskRoom room_ = DiskRoom::kEnough;
+  bool is_behind_ = true;
+  // While this node is behind: the first commit index that it has heard from a leader.
+  std::optional<Index> catch_up_to_;
   // See HasCommitted. A peer counts until it is lost.
   std::map<NodeId, LogPosition> committed_;
   // The highest entry that is durable here. Falls only when the log is truncated.

@@ -28,7 +28,7 @@ void Core::ElectionTask() {
   // A leader without a state can only replicate its log and then transfer leadership. So this node
   // first skips some elections, to let the other members win.
   constexpr int kElectionsOfOthers = 3;
-  const bool gives_way = options_.avoids_leadership && configuration().voters().size() > 1;
+  const bool gives_way = AvoidsLeadership() && configuration().voters().size() > 1;
   if (elections_left_out_ < (state_lost_ ? kElectionsOfOthers : gives_way ? 1 : 0)) {
     ++elections_left_out_;
     // The others may all avoid leadership too, so a crash must not cost a whole election timeout.
@@ -133,7 +133,7 @@ void Core::OnPreVote(const Envelope& envelope) {
   if (granted) pre_votes_.clear();
   Send(envelope.from, RequestVoteReply{true, request.for_term, granted, envelope.sent_at});
   // This node may be the only one with all committed entries, so it must not wait for the others.
-  if (options_.avoids_leadership && role_ == Role::kFollower && !state_lost_ && !HasLiveLeader() &&
+  if (AvoidsLeadership() && role_ == Role::kFollower && !state_lost_ && !HasLiveLeader() &&
       !hard_state_.abstaining && !IsUpToDate(request.last_log)) {
     elections_left_out_ = 1;
     leader_due_ = std::min(leader_due_, now_ + options_.heartbeat_interval);

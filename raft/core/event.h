@@ -107,6 +107,11 @@ struct LogReleased {
 // The state machine's state is unreadable or wrong.
 struct StateLost {};
 
+// The free space on this node's disk has changed.
+struct DiskChecked {
+  DiskRoom room = DiskRoom::kEnough;
+};
+
 // This process did not run for `length` (the machine was paused or the process stopped), so it
 // could hear no other member. This event is handled before those that arrived during the pause.
 struct StoodStill {
@@ -116,6 +121,6 @@ struct StoodStill {
 using Event =
     std::variant<Tick, Envelope, Publish, Persisted, Applied, ReadRequest, Fetched,
                  TransferLeadership, PeerLost, HasCommitted, SnapshotArrived, SnapshotInstalled,
-                 SnapshotSent, StateFlushed, LogReleased, StateLost, StoodStill>;
+                 SnapshotSent, StateFlushed, LogReleased, StateLost, DiskChecked, StoodStill>;
 
 }  // namespace raft

@@ -13,6 +13,8 @@ namespace raft {
 void Core::OnAppendEntries(const Envelope& envelope) {
   const auto& append = std::get<AppendEntries>(envelope.message);
   HearLeader(envelope);
+  if (!catch_up_to_) catch_up_to_ = append.leader_commit;
+  if (steps_back()) return;
 
   // Paper, figure 2: reply false if log doesn't contain an entry at prevLogIndex whose term matches
   // prevLogTerm. Entries that are committed here always match the leader's log (paper 5.4.3, leader
@@ -76,6 +78,16 @@ void Core::CommitUpTo(Index index) {
   CHECK_LE(index, log_.last().index);
   commit_index_ = index;
   HandOutCommitted();
+}
+
+// A new leader's commit index may lag until an entry of its term is committed.
+void Core::UpdateBehind() {
+  if (state_lost_ || steps_back()) {
+    is_behind_ = true;
+    catch_up_to_.reset();
+  } else if (is_behind_ && (is_leader() || (catch_up_to_ && last_applied_ >= *catch_up_to_))) {
+    is_behind_ = log_.TermAt(last_applied_) != current_term();
+  }
 }
 
 }  // namespace raft

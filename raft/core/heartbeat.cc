@@ -25,9 +25,10 @@ void Core::BroadcastHeartbeat(Audience audience) {
   }
   for (const auto& [peer, progress] : leading_->progress) {
     if (audience == Audience::kVoters && configuration().IsLearner(peer)) continue;
-    Send(peer, Heartbeat{commit_index_, leading_->reads.round(), leading_->agreed_digest,
-                         progress.boot, progress.acknowledged, progress.acknowledged_in,
-                         std::max(progress.round_trip, round_trip_), NeedsStalled(peer)});
+    Send(peer,
+         Heartbeat{commit_index_, leading_->reads.round(), leading_->agreed_digest, progress.boot,
+                   progress.acknowledged, progress.acknowledged_in,
+                   std::max(progress.round_trip, round_trip_), NeedsStalled(peer), CanSpare(peer)});
   }
 }
 
@@ -63,6 +64,8 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   AdoptRoundTrip(heartbeat.round_trip);
   HearLeader(envelope);
   leader_needs_this_ = heartbeat.needs_receiver;
+  leader_spares_this_ = heartbeat.spares_receiver;
+  if (!catch_up_to_) catch_up_to_ = heartbeat.leader_commit;
   heard_commit_ = std::max(heard_commit_, heartbeat.leader_commit);
   // The leader's commit index applies to this log only up to the index at which the two logs are
   // known to agree (scylladb/scylladb#9965).
@@ -75,8 +78,8 @@ void Core::OnHeartbeat(const Envelope& envelope) {
   CompareWithAgreed(heartbeat.agreed);
   const StateDigest digest = digests_.empty() ? StateDigest{} : digests_.back();
   Send(envelope.from, HeartbeatReply{heartbeat.round, digest, state_lost_ && !installing_,
-                                     options_.avoids_leadership || hard_state_.abstaining,
-                                     envelope.sent_at, SyncTimeOf(options_.self)});
+                                     AvoidsLeadership() || hard_state_.abstaining, envelope.sent_at,
+                                     SyncTimeOf(options_.self), room_});
 }
 
 void Core::OnHeartbeatReply(const Envelope& envelope) {
@@ -89,6 +92,7 @@ void Core::OnHeartbeatReply(const Envelope& envelope) {
   progress.round_trip = std::min(trip, std::exchange(progress.last_round_trip, trip));
   if (reply.asked_at != base::TimePoint()) progress.asked_at = reply.asked_at;
   progress.sync = reply.sync;
+  progress.room = reply.room;
   progress.has_state = !reply.needs_snapshot;
   progress.avoids_leadership = reply.avoids_leadership;
   if (base::Planted("any-answer-confirms")) progress.confirmed_round = leading_->reads.round();

@@ -22,6 +22,9 @@ using ReadId = base::StrongNumber<struct ReadIdTag>;
 // its term and never reuses one.
 using ReadRound = base::StrongNumber<struct ReadRoundTag>;
 
+// The free space on a member's disk (disk_room.cc).
+enum class DiskRoom : uint8_t { kEnough, kLow, kFull };
+
 // A write on its way to the leader: a command or a change of the configuration.
 struct Proposal {
   PublishId id;
@@ -107,6 +110,8 @@ struct Heartbeat {
   base::Duration round_trip{};
   // The disk of the receiver stalls, but the other voters are no working quorum.
   bool needs_receiver = false;
+  // The other voters are a quorum that has room on its disks.
+  bool spares_receiver = false;
 };
 
 struct HeartbeatReply {
@@ -121,6 +126,7 @@ struct HeartbeatReply {
   base::TimePoint asked_at{};
   // What this member's last write took, or what its present one has taken if that is more.
   base::Duration sync{};
+  DiskRoom room = DiskRoom::kEnough;
 };
 
 // Publishes of a follower's clients, for the leader of the envelope's term. No other leader may

@@ -68,6 +68,7 @@ struct Progress {
   base::Duration last_round_trip{};
   // See HeartbeatReply.
   base::Duration sync{};
+  DiskRoom room = DiskRoom::kEnough;
   base::TimePoint asked_at = base::TimePoint::min();
   // The highest confirmation round that this peer answered.
   ReadRound confirmed_round;

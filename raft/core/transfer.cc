@@ -35,7 +35,8 @@ NodeId Core::BestSuccessor(bool heard) const {
     if ((progress.last_heard > now_ - election_timeout()) != heard) continue;
     // A leader without a state needs a successor that is known to have one.
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
-    if (!fits) continue;
+    // A peer that has stepped back would never get the last entries.
+    if (!fits || (progress.room == DiskRoom::kFull && CanSpare(peer))) continue;
     const bool stalls = progress.sync >= election_timeout() && progress.match_index < commit_index_;
     const std::tuple rank(!stalls && IsWillingAndReady(progress, commit_index_),
                           progress.match_index, -progress.sync);
@@ -135,14 +136,15 @@ void Core::TransferTask() {
     if (state_lost_ && BestSuccessor(true) != kNobody)
       return BecomeFollower(current_term(), kNobody);
   }
-  const bool unfit = state_lost_ || (now_ >= leading_->hand_over_due && DiskLagsBehindOthers());
+  const bool has_bad_disk = (room_ == DiskRoom::kFull && IsSpared()) || DiskLagsBehindOthers();
+  const bool unfit = state_lost_ || (now_ >= leading_->hand_over_due && has_bad_disk);
   if (unfit && !leading_->transfer) OnTransferLeadership(kNobody);
 }
 
 // Publishes wait during a transfer. So this tries one only with a successor that was sent all
 // committed entries.
 void Core::HandOverIfAvoiding() {
-  if (!options_.avoids_leadership || leading_->transfer || now_ < leading_->hand_over_due) return;
+  if (!AvoidsLeadership() || leading_->transfer || now_ < leading_->hand_over_due) return;
   const NodeId successor = BestSuccessor(true);
   if (successor == kNobody || !CommittedInOwnTerm()) return;
   const Progress& progress = leading_->progress.at(successor);

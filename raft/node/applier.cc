@@ -11,10 +11,6 @@
 namespace raft {
 namespace {
 
-// Limits on one batch of the state machine. Readers see its changes only when it is complete.
-constexpr size_t kBatchEntriesMax = 1024;
-constexpr size_t kBatchBytesMax = 4 << 20;
-
 AnswerQueue::Answer Answering(PublishDone done, PublishOutcome outcome) {
   return [done = std::move(done), outcome = std::move(outcome)]() mutable {
     done(std::move(outcome));
@@ -55,6 +51,7 @@ void Applier::ApplyWaiting() {
 
 void Applier::ApplyBatch(const std::vector<ApplyItem>& items) {
   std::vector<ApplyResult> results;
+  if (shown_ != nullptr) shown_->Raise(items.back().entry->position());
   machine_->Apply(items, &results);
   std::vector<AnswerQueue::Answer> answers;
   if (machine_->lost()) {
@@ -62,7 +59,7 @@ void Applier::ApplyBatch(const std::vector<ApplyItem>& items) {
     // unknown.
     for (const ApplyItem& item : items) {
       if (!item.response_wanted) continue;
-      if (PublishDone done = publishes_->Take(item.entry->publish_id)) {
+      if (PublishDone done = publishes_->Take(item.entry->publish_id).done) {
         answers.push_back(Answering(std::move(done), {PublishOutcome::Kind::kUnknown, {}}));
       }
     }
@@ -75,12 +72,13 @@ void Applier::ApplyBatch(const std::vector<ApplyItem>& items) {
     const Entry& entry = *items[i].entry;
     if (entry.term > last_term_) {
       last_term_ = entry.term;
-      for (PublishDone& done : publishes_->TakeOlderThan(entry.term)) {
-        answers.push_back(Answering(std::move(done), {PublishOutcome::Kind::kDropped, {}}));
+      for (WaitingPublish& dropped : publishes_->TakeOlderThan(entry.term)) {
+        if (!dropped.command.empty() && inbox_->TryPush(&dropped)) continue;
+        answers.push_back(Answering(std::move(dropped.done), {PublishOutcome::Kind::kDropped, {}}));
       }
     }
     if (!items[i].response_wanted) continue;
-    if (PublishDone done = publishes_->Take(entry.publish_id)) {
+    if (PublishDone done = publishes_->Take(entry.publish_id).done) {
       answers.push_back(Answering(
           std::move(done), {PublishOutcome::Kind::kApplied, std::move(results[i]), entry.index}));
     }
@@ -97,10 +95,11 @@ void Applier::InstallNow(uint64_t staged) {
     return inbox_->PushReport(SnapshotInstalled{});
   }
   last_term_ = installed->position.term;
+  if (shown_ != nullptr) shown_->Raise(installed->position);
   // The snapshot may or may not contain the pending publishes.
   std::vector<AnswerQueue::Answer> answers;
-  for (PublishDone& done : publishes_->TakeAll()) {
-    answers.push_back(Answering(std::move(done), {PublishOutcome::Kind::kUnknown, {}}));
+  for (WaitingPublish& pending : publishes_->TakeAll()) {
+    answers.push_back(Answering(std::move(pending.done), {PublishOutcome::Kind::kUnknown, {}}));
   }
   answers_->Push(std::move(answers));
   inbox_->PushReport(SnapshotInstalled{true, installed->position, installed->configuration,

@@ -22,13 +22,19 @@ namespace raft {
 
 class Applier {
  public:
+  // Limits on one batch of the state machine. Readers see its changes only when it is complete.
+  static constexpr size_t kBatchEntriesMax = 1024;
+  static constexpr size_t kBatchBytesMax = 4 << 20;
+
+  // `shown` may be null.
   Applier(NodeId self, StateMachine* machine, PublishTable* publishes, AnswerQueue* answers,
-          Inbox* inbox)
+          Inbox* inbox, ShownMark* shown = nullptr)
       : self_(self),
         machine_(machine),
         publishes_(publishes),
         answers_(answers),
         inbox_(inbox),
+        shown_(shown),
         last_term_(machine->applied().term) {}
 
   void Hand(std::vector<EntryRef> entries) { queue_.Push(std::move(entries)); }
@@ -56,6 +62,7 @@ class Applier {
   PublishTable* const publishes_;
   AnswerQueue* const answers_;
   Inbox* const inbox_;
+  ShownMark* const shown_;
   // The term of the last applied entry.
   Term last_term_;
   std::vector<ApplyItem> waiting_;

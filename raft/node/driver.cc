@@ -23,6 +23,8 @@ constexpr base::Duration kTimeoutDelay = milliseconds(5);
 // A slow disk delays the replication of a publish by at most this time.
 constexpr base::Duration kGroupWaitMax = milliseconds(3);
 constexpr base::Duration kReadWaitMin = milliseconds(3);
+// A leader that hands over refuses publishes. They are forwarded again after this time.
+constexpr base::Duration kTransferWait = milliseconds(5);
 
 // An id is the boot number, followed by a counter of this many bits. That is enough for a million
 // ids a second for twelve days.
@@ -68,6 +70,7 @@ Driver::Driver(const NodeOptions& options, NodeStart start, const Parts& parts, 
     : options_(options),
       parts_(parts),
       core_(ToCoreOptions(options, start), ToCoreStart(start), now),
+      shown_(start.shown),
       on_status_(std::move(on_status)),
       now_(now),
       expire_due_(now + kExpireInterval),
@@ -163,6 +166,10 @@ void Driver::StepPublishes() {
   // After a start, the leader's messages can arrive before this member has connected to the leader.
   // A publish that is forwarded too early is lost, and its client waits until the deadline.
   if (leader != options_.self && !parts_.sender->Reaches(leader)) return;
+  if (now_ < refused_until_) {
+    propose_due_ = refused_until_;
+    return;
+  }
   // Publishes that arrive during a write of the log join the next one. So they share their
   // messages too, not only their sync.
   const auto writes_since = core_.oldest_write_at();
@@ -174,9 +181,11 @@ void Driver::StepPublishes() {
   held_bytes_ = 0;
   for (WaitingPublish& waiting : std::exchange(held_publishes_, {})) {
     const PublishId id(++next_id_);
-    parts_.publishes->Add(id, core_.current_term(), waiting.deadline, std::move(waiting.done));
-    publish.proposals.push_back(
-        {id, std::move(waiting.command), waiting.kind, waiting.based_on, waiting.deadline});
+    // The copy is for the next leader, in case this one ends before it has committed the write.
+    const bool is_kept = leader != options_.self && waiting.kind == EntryKind::kCommand;
+    publish.proposals.push_back({id, is_kept ? waiting.command : std::exchange(waiting.command, {}),
+                                 waiting.kind, waiting.based_on, waiting.deadline});
+    parts_.publishes->Add(id, core_.current_term(), std::move(waiting));
   }
   Step(std::move(publish));
 }
@@ -196,7 +205,10 @@ void Driver::StepReads() {
 }
 
 void Driver::TakeGrants(Effects* effects) {
-  for (const ReadGrant& grant : std::exchange(effects->reads, {})) reads_.OnGrant(grant);
+  for (const ReadGrant& grant : std::exchange(effects->reads, {})) {
+    reads_.OnGrant(grant);
+    read_index_ = std::max(read_index_, grant.read_index);
+  }
 }
 
 // Later reads wait for an answer only briefly: the link may be long, or the answer lost.
@@ -244,13 +256,16 @@ void Driver::SendSnapshot(const SnapshotRequest& request) {
 }
 
 void Driver::Refuse(const RefusedPublish& refused) {
-  PublishDone done = parts_.publishes->Take(refused.id);
+  WaitingPublish publish = parts_.publishes->Take(refused.id);
+  PublishDone& done = publish.done;
   if (!done) return;
   using Kind = PublishOutcome::Kind;
   switch (refused.reason) {
     case RefusalReason::kNoLeader:
     case RefusalReason::kNotLeader:
-      return Answer(std::move(done), Kind::kDropped);
+      if (publish.command.empty()) return Answer(std::move(done), Kind::kDropped);
+      propose_due_ = refused_until_ = now_ + kTransferWait;
+      return Hold(std::move(publish));
     case RefusalReason::kTooMany:
       return Answer(std::move(done), Kind::kRefused);
     case RefusalReason::kConfigurationChanged:
@@ -310,8 +325,8 @@ void Driver::Expire() {
   EndIfDiskIsDead();
   base::TimePoint expired_at = now_ - kTimeoutDelay;
   if (base::Planted("timeout-before-deadline")) expired_at = now_ + milliseconds(20);
-  for (PublishDone& done : parts_.publishes->TakeExpired(expired_at)) {
-    Answer(std::move(done), PublishOutcome::Kind::kTimedOut);
+  for (WaitingPublish& pending : parts_.publishes->TakeExpired(expired_at)) {
+    Answer(std::move(pending.done), PublishOutcome::Kind::kTimedOut);
   }
   const auto expired =
       std::stable_partition(held_publishes_.begin(), held_publishes_.end(),
@@ -329,8 +344,8 @@ void Driver::Expire() {
 }
 
 void Driver::StopAll() {
-  for (PublishDone& done : parts_.publishes->TakeAll()) {
-    Answer(std::move(done), PublishOutcome::Kind::kUnknown);
+  for (WaitingPublish& pending : parts_.publishes->TakeAll()) {
+    Answer(std::move(pending.done), PublishOutcome::Kind::kUnknown);
   }
   for (InboxItem& item : parts_.inbox->TakeNow()) {
     if (auto* publish = std::get_if<WaitingPublish>(&item)) {
@@ -355,10 +370,22 @@ void Driver::UpdateStatus() {
   next.applied_index = core_.last_applied();
   next.persisted_index = core_.persisted_index();
   next.last_index = core_.log().last().index;
+  next.read_index = read_index_;
   next.commit_wait = core_.commit_wait();
   next.abstaining = core_.hard_state().abstaining;
   next.has_later_boot = core_.has_later_boot();
   next.state_lost = core_.state_lost();
+  next.is_behind = core_.is_behind();
+  if (next.is_behind && shown_ != LogPosition{}) {
+    const Term term = core_.log().TermAt(next.applied_index).value_or(Term{});
+    next.lacks_shown = LogPosition{term, next.applied_index} < shown_;
+  } else {
+    next.lacks_shown = false;
+    shown_ = {};
+  }
+  next.room = core_.room();
+  next.quorum_lacks_room = core_.quorum_lacks_room();
+  next.steps_back = core_.steps_back() && next.leader != kNobody;
   next.is_learner = core_.configuration().IsLearner(options_.self);
   next.transferring = core_.transferring();
   next.round_trip = core_.round_trip();
@@ -387,6 +414,8 @@ void Driver::LogHandOver() const {
   std::string why = options_.avoids_leadership ? "it avoids leadership" : "requested";
   if (core_.state_lost()) {
     why = "its state is lost";
+  } else if (core_.room() != DiskRoom::kEnough) {
+    why = "its disk is nearly full";
   } else if (core_.commit_wait() == CommitWait::kOwnDisk) {
     const auto waited = std::chrono::duration_cast<milliseconds>(now_ - *core_.oldest_write_at());
     why = "its disk has not finished a write for " + std::to_string(waited.count()) + " ms";

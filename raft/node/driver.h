@@ -98,6 +98,8 @@ class Driver {
   const NodeOptions options_;
   const Parts parts_;
   Core core_;
+  // NodeStart::shown, until it is applied.
+  LogPosition shown_;
   std::function<void(const NodeStatus&)> on_status_;
   std::function<void(const CoreView&, const Effects&)> on_step_;
 
@@ -116,7 +118,10 @@ class Driver {
   size_t held_bytes_ = 0;
   // When the publishes that wait for the log are proposed in any case.
   base::TimePoint propose_due_ = base::kForever;
+  // Until then, the leader probably still hands over.
+  base::TimePoint refused_until_ = base::TimePoint::min();
   ReadTable reads_;
+  Index read_index_;
   uint64_t next_id_;  // the last id of a publish or read; begins with the boot number
 
   mutable std::mutex status_mutex_;

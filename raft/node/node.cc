@@ -45,7 +45,7 @@ class Node::Impl {
         inbox_(options.inbox_publishes_max, options.inbox_bytes_max, [this] { runner_->Wake(); }),
         sender_(ports.transport),
         log_writer_(ports.log, ports.promises, &sender_, &inbox_, ports.barrier),
-        applier_(options.self, ports.machine, &publishes_, &answers_, &inbox_),
+        applier_(options.self, ports.machine, &publishes_, &answers_, &inbox_, ports.shown),
         driver_(options, std::move(start),
                 {&inbox_, &sender_, ports.log, &log_writer_, &applier_, &publishes_, &answers_,
                  &reads_, &fetches_, ports.snapshots, ports.observer},
@@ -190,6 +190,7 @@ void Node::Report(HasCommitted report) { impl_->Report(report); }
 void Node::Report(SnapshotArrived report) { impl_->Report(report); }
 void Node::Report(StateFlushed report) { impl_->Report(report); }
 void Node::Report(StateLost report) { impl_->Report(report); }
+void Node::Report(DiskChecked report) { impl_->Report(report); }
 void Node::ReadIndex(base::TimePoint deadline, ReadDone done) {
   impl_->ReadIndex(deadline, std::move(done));
 }

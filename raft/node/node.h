@@ -70,6 +70,8 @@ struct NodeStatus {
   Index applied_index;
   Index persisted_index;
   Index last_index;
+  // The highest index that a linearizable read had to wait for.
+  Index read_index;
   // Why the commit index does not move, as far as this member can tell.
   CommitWait commit_wait = CommitWait::kNone;
   // This member abstains: it has lost acknowledged log entries, and does not vote until it has them
@@ -80,6 +82,14 @@ struct NodeStatus {
   bool has_later_boot = false;
   // The state is lost and is being replaced.
   bool state_lost = false;
+  // After a start, the loss of the state or a step back, this member has not caught up yet.
+  bool is_behind = false;
+  // The state is older than the one that clients have seen before this start.
+  bool lacks_shown = false;
+  // See raft/core/disk_room.cc.
+  DiskRoom room = DiskRoom::kEnough;
+  bool quorum_lacks_room = false;
+  bool steps_back = false;
   bool is_learner = false;
   bool transferring = false;
   // As measured. See raft/core/core.h.
@@ -147,9 +157,10 @@ struct NodePorts {
   SnapshotTransport* snapshots;
   // Provides the raft thread.
   base::TaskRunner* runner;
-  // Both may be null.
+  // These may be null.
   NodeObserver* observer = nullptr;
   LogBarrier* barrier = nullptr;
+  ShownMark* shown = nullptr;
 };
 
 class Node {
@@ -167,7 +178,7 @@ class Node {
   // yet; reads end as kStopped. May be called again.
   void Stop();
 
-  // Proposes a write. `done` is called exactly once. The node never proposes the same write twice.
+  // Proposes a write. `done` is called exactly once. The write is applied at most once.
   // Threads: any.
   void Publish(std::string command, base::TimePoint deadline, PublishDone done);
 
@@ -189,6 +200,7 @@ class Node {
   void Report(SnapshotArrived report);
   void Report(StateFlushed report);
   void Report(StateLost report);
+  void Report(DiskChecked report);
 
   // Calls `done` when a local read is linearizable (thesis 6.4), or when the request has failed.
   // `done` is called exactly once. Threads: any.

@@ -33,6 +33,8 @@ struct NodeStart {
   // The state could not be read, so a snapshot from the leader is needed. `applied` is then
   // meaningless.
   bool state_lost = false;
+  // The ShownMark of the last boot.
+  LogPosition shown;
 };
 
 }  // namespace raft

@@ -63,6 +63,16 @@ class PromiseStore {
   virtual void LogSettled(LogPosition position) = 0;
 };
 
+// Remembers the last entry that clients may have seen. The state is flushed only now and then, so
+// a start applies the log up to that entry before it serves (node_start.h).
+class ShownMark {
+ public:
+  virtual ~ShownMark() = default;
+  // Never lowers the mark, and waits for no disk. The mark outlasts the process, but a power loss
+  // may leave an older one. Threads: the apply thread.
+  virtual void Raise(LogPosition position) = 0;
+};
+
 // One committed entry to be applied.
 struct ApplyItem {
   EntryRef entry;

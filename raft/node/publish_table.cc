@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "raft/node/publish_table.h"
+#include <algorithm>
 
 namespace raft {
 
-void PublishTable::Add(PublishId id, Term term, base::TimePoint deadline, PublishDone done) {
+void PublishTable::Add(PublishId id, Term term, WaitingPublish publish) {
   std::lock_guard lock(mutex_);
-  waiters_[id] = {term, deadline, std::move(done)};
+  waiters_[id] = {term, std::move(publish)};
 }
 
 bool PublishTable::Contains(PublishId id) const {
@@ -19,38 +20,38 @@ size_t PublishTable::size() const {
   return waiters_.size();
 }
 
-PublishDone PublishTable::Take(PublishId id) {
+WaitingPublish PublishTable::Take(PublishId id) {
   std::lock_guard lock(mutex_);
   auto found = waiters_.find(id);
-  if (found == waiters_.end()) return nullptr;
-  PublishDone done = std::move(found->second.done);
+  if (found == waiters_.end()) return {};
+  WaitingPublish publish = std::move(found->second.publish);
   waiters_.erase(found);
-  return done;
+  return publish;
 }
 
-std::vector<PublishDone> PublishTable::TakeOlderThan(Term term) {
+std::vector<WaitingPublish> PublishTable::TakeOlderThan(Term term) {
   return TakeIf([term](const Waiter& waiter) { return waiter.term < term; });
 }
 
-std::vector<PublishDone> PublishTable::TakeExpired(base::TimePoint now) {
-  return TakeIf([now](const Waiter& waiter) { return waiter.deadline <= now; });
+std::vector<WaitingPublish> PublishTable::TakeExpired(base::TimePoint now) {
+  return TakeIf([now](const Waiter& waiter) { return waiter.publish.deadline <= now; });
 }
 
-std::vector<PublishDone> PublishTable::TakeAll() {
+std::vector<WaitingPublish> PublishTable::TakeAll() {
   return TakeIf([](const Waiter&) { return true; });
 }
 
-std::vector<PublishDone> PublishTable::TakeIf(const std::function<bool(const Waiter&)>& condition) {
-  std::vector<PublishDone> taken;
+std::vector<WaitingPublish> PublishTable::TakeIf(
+    const std::function<bool(const Waiter&)>& condition) {
   std::lock_guard lock(mutex_);
-  for (auto at = waiters_.begin(); at != waiters_.end();) {
-    if (condition(at->second)) {
-      taken.push_back(std::move(at->second.done));
-      waiters_.erase(at++);
-    } else {
-      ++at;
-    }
+  std::vector<PublishId> ids;
+  for (const auto& [id, waiter] : waiters_) {
+    if (condition(waiter)) ids.push_back(id);
   }
+  // Those that are proposed again keep their order.
+  std::ranges::sort(ids);
+  std::vector<WaitingPublish> taken;
+  for (const PublishId id : ids) taken.push_back(std::move(waiters_.extract(id).mapped().publish));
   return taken;
 }
 

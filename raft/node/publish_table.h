@@ -20,35 +20,33 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/time.h"
 #include "raft/core/types.h"
-#include "raft/node/node.h"
+#include "raft/node/inbox.h"
 
 namespace raft {
 
 class PublishTable {
  public:
-  void Add(PublishId id, Term term, base::TimePoint deadline, PublishDone done);
+  // If `publish` keeps its command, it is proposed again when it is dropped.
+  void Add(PublishId id, Term term, WaitingPublish publish);
 
   bool Contains(PublishId id) const;
   size_t size() const;
 
-  // Removes the callback of `id` from the table and returns it. Empty if it is not there.
-  PublishDone Take(PublishId id);
+  // Removes `id` from the table and returns it. Its callback is empty if it is not there.
+  WaitingPublish Take(PublishId id);
 
-  // Removes and returns the callbacks of all publishes of terms before `term`.
-  std::vector<PublishDone> TakeOlderThan(Term term);
-
-  // Removes and returns the callbacks of all publishes whose deadline has passed.
-  std::vector<PublishDone> TakeExpired(base::TimePoint now);
-
-  std::vector<PublishDone> TakeAll();
+  // These remove and return the publishes of terms before `term`, those whose deadline has passed,
+  // and all.
+  std::vector<WaitingPublish> TakeOlderThan(Term term);
+  std::vector<WaitingPublish> TakeExpired(base::TimePoint now);
+  std::vector<WaitingPublish> TakeAll();
 
  private:
   struct Waiter {
     Term term;
-    base::TimePoint deadline;
-    PublishDone done;
+    WaitingPublish publish;
   };
-  std::vector<PublishDone> TakeIf(const std::function<bool(const Waiter&)>& condition);
+  std::vector<WaitingPublish> TakeIf(const std::function<bool(const Waiter&)>& condition);
 
   mutable std::mutex mutex_;
   absl::flat_hash_map<PublishId, Waiter> waiters_;

@@ -82,6 +82,7 @@ struct Encoder {
     to->set_acknowledged_in(m.acknowledged_in.value());
     to->set_round_trip_ns(m.round_trip.count());
     to->set_needs_receiver(m.needs_receiver);
+    to->set_spares_receiver(m.spares_receiver);
   }
   void operator()(const HeartbeatReply& m) {
     auto* to = out->mutable_heartbeat_reply();
@@ -91,6 +92,7 @@ struct Encoder {
     to->set_avoids_leadership(m.avoids_leadership);
     to->set_asked_at_ns(m.asked_at.time_since_epoch().count());
     to->set_sync_ns(m.sync.count());
+    to->set_room(static_cast<uint32_t>(m.room));
   }
   void operator()(const PublishForward&) { out->mutable_publish_forward(); }
   void operator()(const PublishRefusal& m) {
@@ -271,19 +273,21 @@ absl::StatusOr<Message> DecodeMessage(wire::Envelope* in) {
     }
     case wire::Envelope::kHeartbeat: {
       const auto& m = in->heartbeat();
-      return Heartbeat{Index(m.leader_commit()),    ReadRound(m.round()),
-                       Digest(m.agreed()),          Boot(m.heard_boot()),
-                       Position(m.acknowledged()),  Boot(m.acknowledged_in()),
-                       Measured(m.round_trip_ns()), m.needs_receiver()};
+      return Heartbeat{
+          Index(m.leader_commit()),    ReadRound(m.round()),       Digest(m.agreed()),
+          Boot(m.heard_boot()),        Position(m.acknowledged()), Boot(m.acknowledged_in()),
+          Measured(m.round_trip_ns()), m.needs_receiver(),         m.spares_receiver()};
     }
     case wire::Envelope::kHeartbeatReply: {
       const auto& m = in->heartbeat_reply();
-      return HeartbeatReply{ReadRound(m.round()),
-                            Digest(m.digest()),
-                            m.needs_snapshot(),
-                            m.avoids_leadership(),
-                            base::TimePoint(Measured(m.asked_at_ns())),
-                            Measured(m.sync_ns())};
+      return HeartbeatReply{
+          ReadRound(m.round()),
+          Digest(m.digest()),
+          m.needs_snapshot(),
+          m.avoids_leadership(),
+          base::TimePoint(Measured(m.asked_at_ns())),
+          Measured(m.sync_ns()),
+          static_cast<DiskRoom>(std::min(m.room(), static_cast<uint32_t>(DiskRoom::kFull)))};
     }
     case wire::Envelope::kPublishForward:
       return DecodeForward(in->mutable_publish_forward());

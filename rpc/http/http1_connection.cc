@@ -210,7 +210,8 @@ class Connection final : public Http1Connection, private ServedExchange::Output 
     if (websocket_ != nullptr) return;
     if (upgrade_ && status == 200) return OpenWebSocket();
     head_sent_ = true;
-    if (upgrade_ || draining_ || (!length && !chunks_allowed_)) keep_alive_ = false;
+    if (upgrade_ || draining_ || !options_.keeps_alive || (!length && !chunks_allowed_))
+      keep_alive_ = false;
     chunked_ = !length && chunks_allowed_ && has_body_;
     if (half_closed_ && !length) input_timer_.Set(loop_.now() + kHalfClosedStreamMax);
     streams_ = !length;

@@ -32,6 +32,8 @@ struct Http1Options {
   base::Duration idle_timeout = std::chrono::minutes(5);
   // A client must take each part of a response within this time.
   base::Duration unread_max = std::chrono::minutes(1);
+  // False: the connection ends after its first response.
+  bool keeps_alive = true;
   // May be null.
   std::shared_ptr<MemoryAccount> account;
 };

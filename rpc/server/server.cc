@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/pause.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "rpc/client_memory.h"
@@ -38,6 +39,9 @@ constexpr size_t kHandshakeBytes = 160 << 10;
 constexpr base::Duration kSlowGreeting = std::chrono::seconds(1);
 // Shedding looks at all connections, so it pauses for this time.
 constexpr base::Duration kSheddingPause = std::chrono::milliseconds(10);
+// For the connections beyond the limits, which may be probes.
+constexpr int kProbesMax = 32;
+constexpr size_t kProbesBytes = 2 << 20;
 
 base::Duration UnacknowledgedMax(const ServerOptions& options) {
   // The margin lets the connection's own timer come first.
@@ -46,7 +50,8 @@ base::Duration UnacknowledgedMax(const ServerOptions& options) {
 
 std::shared_ptr<Acceptor> AcceptorFor(const ServerOptions& options) {
   return std::make_shared<Acceptor>(
-      AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent),
+      AcceptorOptions{.descriptors_max = DescriptorsMax(options.descriptors_percent) +
+                                         (options.probe_paths.empty() ? 0 : kProbesMax),
                       .unacknowledged_max = UnacknowledgedMax(options)});
 }
 
@@ -76,6 +81,9 @@ class ServerImpl final : public Server {
   ServerImpl(const ServerOptions& options, const Registry* registry, const base::Clock* clock)
       : state_{options, *registry},
         memory_(std::make_shared<ClientMemory>(options.memory_bytes_max)),
+        probe_memory_(std::make_shared<ClientMemory>(kProbesBytes)),
+        descriptors_max_(DescriptorsMax(options.descriptors_percent)),
+        held_until_(clock->Now() + options.first_hold),
         acceptor_(options.reserved != nullptr ? options.reserved : AcceptorFor(options)) {
     for (int i = 0; i < options.loops; ++i) {
       loops_.push_back(std::make_unique<ServerLoop>(absl::StrCat(options.name, " ", i), clock,
@@ -83,6 +91,7 @@ class ServerImpl final : public Server {
       ServerLoop* const added = loops_.back().get();
       added->shedding =
           std::make_unique<Loop::Timer>(&added->loop, [this, added] { ShedOn(added); });
+      added->room = std::make_unique<WaitingRoom>(&added->loop, state_.options.is_behind);
     }
     ShedWhenTight();
   }
@@ -118,15 +127,22 @@ class ServerImpl final : public Server {
     return {connections_, memory_->bytes()};
   }
 
-  void Stop(base::Duration grace) override {
+  void Drain(base::Duration patience) override {
+    constexpr base::Duration kPause = std::chrono::milliseconds(2);
     acceptor_->Stop();
-    ForEachLoop([](ServerLoop* loop) { loop->shedding.reset(); });
-    memory_->WhenTight(nullptr);
     ForEachLoop([](ServerLoop* loop) {
       loop->greetings.ForEach([](Greeting* greeting) { greeting->End(); });
+      if (const auto room = std::move(loop->room)) room->AdmitAll();
       loop->http1.ForEach([](Http1Connection* connection) { connection->Drain(); });
       loop->http2.ForEach([](ServerConnection* connection) { connection->Drain(); });
     });
+    for (; patience > base::Duration::zero() && !IsQuiet(); patience -= kPause) base::Pause(kPause);
+  }
+
+  void Stop(base::Duration grace) override {
+    Drain(base::Duration::zero());
+    ForEachLoop([](ServerLoop* loop) { loop->shedding.reset(); });
+    memory_->WhenTight(nullptr);
     WaitForConnections(grace);
     ForEachLoop([](ServerLoop* loop) {
       loop->http1.ForEach([](Http1Connection* connection) { connection->End(); });
@@ -159,8 +175,9 @@ class ServerImpl final : public Server {
     Owned<Http1Connection> http1;
     Owned<ServerConnection> http2;
     std::unique_ptr<Newcomers> newcomers;
-    // Null when the server stops.
+    // Both are null when the server stops.
     std::unique_ptr<Loop::Timer> shedding;
+    std::unique_ptr<WaitingRoom> room;
     base::TimePoint next_shedding;
     base::TimePoint next_look_at_greetings;
     // Declared last, because its thread uses the others.
@@ -176,37 +193,48 @@ class ServerImpl final : public Server {
 
   void Greet(ServerLoop* on, size_t address, int fd) {
     const ServerAddress& from = state_.options.addresses[address];
-    std::shared_ptr<MemoryAccount> account =
-        memory_->OpenAccount(from.tls == nullptr ? kConnectionBytes : kTlsConnectionBytes);
-    if (account == nullptr) {
+    const size_t bytes = from.tls == nullptr ? kConnectionBytes : kTlsConnectionBytes;
+    const bool has_descriptor = fd < descriptors_max_;
+    std::shared_ptr<MemoryAccount> account = has_descriptor ? memory_->OpenAccount(bytes) : nullptr;
+    const bool is_spare = account == nullptr;
+    if (is_spare) {
       LOG_EVERY_T(WARNING, 1) << "too many connections endpoint=" << state_.options.endpoint
-                              << " help=\"--rpc-memory-bytes\"";
-      close(fd);
-      return EndSlowGreetings(on);
+                              << (has_descriptor ? " help=\"--rpc-memory-bytes\""
+                                                 : " help=\"ulimit -n\"");
+      EndSlowGreetings(on);
+      if (from.http && !state_.options.probe_paths.empty())
+        account = probe_memory_->OpenAccount(bytes);
+      if (account == nullptr) return void(close(fd));
     }
     Count(1);
     Greeting* const added = on->greetings.Add(std::make_unique<Greeting>(
         &on->loop, on->newcomers.get(), SocketOf(from, fd), state_.options.endpoint,
-        state_.options.handshake_timeout,
+        is_spare ? kSlowGreeting : state_.options.handshake_timeout,
         [on, claim = std::make_shared<MemoryClaim>(from.tls == nullptr ? nullptr : account)](
             size_t bytes) {
           if (bytes == 0 || claim->TrySet(kHandshakeBytes).ok()) return true;
           EndSlowGreetings(on);
           return false;
         },
-        [this, on, &from, account](Greeting* greeting, std::unique_ptr<Socket> socket,
-                                   std::string bytes, Protocol protocol) {
+        [this, on, &from, account, is_spare](Greeting* greeting, std::unique_ptr<Socket> socket,
+                                             std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);
           on->accounts_of_greetings.erase(greeting);
-          if (protocol == Protocol::kHttp2) {
-            return AddHttp2(on, &from, std::move(socket), account, bytes);
+          if (protocol == Protocol::kHttp2 && !is_spare) {
+            return HoldHttp2(on, &from, std::move(socket), account, std::move(bytes));
           }
-          if (protocol == Protocol::kHttp1 && from.http) {
-            return AddHttp1(on, std::move(socket), account, std::move(bytes), &from.http);
+          if (protocol == Protocol::kHttp1 && from.http && (!is_spare || IsProbe(bytes))) {
+            return AddHttp1(on, std::move(socket), account, std::move(bytes), &from.http, is_spare);
           }
           Count(-1);
         }));
     on->accounts_of_greetings[added] = std::move(account);
+  }
+
+  bool IsProbe(std::string_view request) const {
+    return std::ranges::any_of(state_.options.probe_paths, [&](const std::string& path) {
+      return request.starts_with("GET " + path);
+    });
   }
 
   static void EndSlowGreetings(ServerLoop* on) {
@@ -215,6 +243,16 @@ class ServerImpl final : public Server {
     on->next_look_at_greetings = now + kSheddingPause;
     on->greetings.ForEach([now](Greeting* greeting) {
       if (greeting->began_at() + kSlowGreeting <= now) greeting->End();
+    });
+  }
+
+  void HoldHttp2(ServerLoop* on, const ServerAddress* from, std::unique_ptr<Socket> socket,
+                 std::shared_ptr<MemoryAccount> account, std::string bytes) {
+    const base::TimePoint until = std::max(
+        held_until_, state_.returns.Take(PeerAddressOf(socket->descriptor()), on->loop.now()));
+    const auto held = std::make_shared<std::unique_ptr<Socket>>(std::move(socket));
+    on->room->Add(until, [=, this, bytes = std::move(bytes)] {
+      AddHttp2(on, from, std::move(*held), account, bytes);
     });
   }
 
@@ -232,11 +270,15 @@ class ServerImpl final : public Server {
 
   void AddHttp1(ServerLoop* to, std::unique_ptr<Socket> socket,
                 std::shared_ptr<MemoryAccount> account, std::string bytes,
-                const HttpHandler* handler) {
-    const Http1Options options = {.body_bytes_max = state_.options.http_body_bytes_max,
-                                  .larger_limits = &state_.options.larger_limits,
-                                  .unread_max = state_.options.unread_max,
-                                  .account = std::move(account)};
+                const HttpHandler* handler, bool is_probe) {
+    Http1Options options = {.body_bytes_max = state_.options.http_body_bytes_max,
+                            .larger_limits = &state_.options.larger_limits,
+                            .unread_max = state_.options.unread_max,
+                            .account = std::move(account)};
+    if (is_probe) {
+      options.keeps_alive = false;
+      options.request_timeout = kSlowGreeting;
+    }
     to->http1.Add(Http1Connection::New(&to->loop, std::move(socket), std::move(bytes), options,
                                        handler, [this, to](Http1Connection* ended) {
                                          to->http1.Remove(ended, &to->loop);
@@ -275,6 +317,14 @@ class ServerImpl final : public Server {
     for (const auto& each : loops_) each->loop.RunAndWait([&] { visit(each.get()); });
   }
 
+  bool IsQuiet() {
+    bool is_quiet = true;
+    ForEachLoop([&](ServerLoop* loop) {
+      loop->http2.ForEach([&](ServerConnection* connection) { is_quiet &= connection->IsQuiet(); });
+    });
+    return is_quiet;
+  }
+
   void Count(int change) {
     std::lock_guard lock(mutex_);
     connections_ += change;
@@ -288,6 +338,9 @@ class ServerImpl final : public Server {
 
   ServerState state_;
   const std::shared_ptr<ClientMemory> memory_;
+  const std::shared_ptr<ClientMemory> probe_memory_;
+  const int descriptors_max_;
+  const base::TimePoint held_until_;
   std::vector<int> ports_;
   size_t accepted_ = 0;
   mutable std::mutex mutex_;

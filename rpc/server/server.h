@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -88,6 +89,12 @@ struct ServerOptions {
   std::optional<base::Duration> unacknowledged_max;
   // The memory limit for all connections together (rpc/client_memory.h).
   size_t memory_bytes_max = size_t{256} << 20;
+  // While this returns true, new HTTP/2 connections wait during `first_hold` after the start, and
+  // after Call::SendAway (waiting_room.h).
+  std::function<bool()> is_behind = [] { return false; };
+  base::Duration first_hold{};
+  // Beyond the limits, a few more connections may each GET a path that begins with one of these.
+  std::vector<std::string> probe_paths;
 };
 
 class Server {
@@ -114,6 +121,8 @@ class Server {
   };
   virtual Usage usage() const = 0;
 
+  // Tells clients to go elsewhere, and waits up to `patience` for the answers to their short calls.
+  virtual void Drain(base::Duration patience) = 0;
   // Refuses new calls. After `grace`, ends the calls that are still open with Unavailable. Returns
   // when all handlers have ended. Idempotent.
   virtual void Stop(base::Duration grace) = 0;

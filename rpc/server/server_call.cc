@@ -238,12 +238,27 @@ void ServerCall::Abort(absl::Status status) {
 }
 
 void ServerCall::WhenCancelled(std::function<void()> on_cancel) const {
+  waits_long_ = true;
   // First, because the call may end as soon as the hook is set. Handlers see the call as const.
   auto* const self = const_cast<ServerCall*>(this);
   if (deadline() != base::kForever) {
     self->HandOver([self] { return self->handover_.end_at_deadline = !self->closed_; });
   }
   cancel_hook_.Set(std::move(on_cancel));
+}
+
+bool ServerCall::SendAway(base::TimePoint hold_until) const {
+  // etcd's clients for Go and Java use all endpoints in turn. Others stay with one, and are better
+  // served by an answer.
+  const std::string_view agent = Metadata("user-agent").value_or("");
+  if (agent.find("grpc-go/") == agent.npos && agent.find("grpc-java") == agent.npos) return false;
+  auto* const self = const_cast<ServerCall*>(this);
+  self->HandOver([&] {
+    self->ends_ = self->aborted_ = true;
+    self->handover_.sent_away_until = hold_until;
+    return !closed_;
+  });
+  return true;
 }
 
 void ServerCall::EndIfUnread() {
@@ -270,6 +285,10 @@ void ServerCall::Arrive() {
   if (connection_ == nullptr) return ReleaseIfDone();
   // An Abort that comes after the status has no effect.
   if (ended_) return;
+  if (taken.sent_away_until) {
+    ended_ = finished_ = true;
+    return connection_->SendAway(id_, *taken.sent_away_until);
+  }
   if (taken.end_if_unread) {
     allowance_ = server_.options.unread_max;
     unread_timer_.Clear();

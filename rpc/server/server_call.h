@@ -8,6 +8,7 @@
 
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -49,6 +50,7 @@ class ServerCall final : public ServerStream,
   bool cancelled() const override { return cancel_hook_.cancelled(); }
   void WhenCancelled(std::function<void()> on_cancel) const override;
   std::shared_ptr<MemoryAccount> account() const override { return memory_.account(); }
+  bool SendAway(base::TimePoint hold_until) const override;
   size_t Write(std::string message) override;
   size_t WriteShared(SharedMessage message) override;
   void Finish(absl::Status status) override;
@@ -60,6 +62,7 @@ class ServerCall final : public ServerStream,
   struct Handover {
     std::vector<std::variant<Answer, SharedMessage>> messages;
     std::optional<absl::Status> status;
+    std::optional<base::TimePoint> sent_away_until;
     bool end_if_unread = false;
     bool end_at_deadline = false;
     // The handler of a unary call has ended.
@@ -70,6 +73,7 @@ class ServerCall final : public ServerStream,
 
   // The functions of ServerStream.
   void OnUnsent() override;
+  bool IsAnswering() const override { return unary_runs_ && !waits_long_; }
   void OnServerStop() override { Abort(absl::UnavailableError("the server is stopping")); }
   void OnHeader(std::string_view name, std::string_view value) override;
   void OnHeadersEnd(bool ended) override;
@@ -156,6 +160,7 @@ class ServerCall final : public ServerStream,
   Loop::Timer deadline_timer_;
 
   mutable CancelHook cancel_hook_;
+  mutable std::atomic<bool> waits_long_ = false;
   mutable std::mutex mutex_;
   // The fields below are guarded by mutex_.
   Handover handover_;

@@ -93,7 +93,7 @@ void ServerConnection::OnEmptyData() {
 }
 
 void ServerConnection::OnResetSent(uint32_t error_code) {
-  if (error_code == static_cast<uint32_t>(Http2Error::kNone)) return;
+  if (error_code == static_cast<uint32_t>(Http2Error::kNone) || draining_) return;
   Limit(limits_.AddReset(loop().now()), "too many streams were reset");
 }
 
@@ -112,6 +112,23 @@ void ServerConnection::Drain() {
   session().SubmitPing();
   drained_.Set(loop().now() + kDrainMax);
   Http2Connection::SendSoon();
+}
+
+// The GOAWAY comes first, so that the client does not repeat the call on this connection.
+void ServerConnection::SendAway(int32_t stream, base::TimePoint hold_until) {
+  if (!draining_)
+    server_.returns.Add(PeerAddressOf(socket().descriptor()), loop().now(), hold_until);
+  Drain();
+  session().Reset(stream, Http2Error::kRefusedStream);
+  Http2Connection::SendSoon();
+}
+
+bool ServerConnection::IsQuiet() {
+  if (!open()) return true;
+  bool is_quiet = !drained_.set();
+  session().ForEachStream(
+      [&](Http2Stream* stream) { is_quiet &= !static_cast<ServerStream*>(stream)->IsAnswering(); });
+  return is_quiet;
 }
 
 void ServerConnection::OnPingAck() {

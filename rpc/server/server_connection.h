@@ -27,6 +27,8 @@ class ServerConnection final : public Http2Connection, private StreamConnection 
 
   // Accepts no more calls, and ends the connection when the open ones have ended.
   void Drain();
+  // After Drain: false until no more calls can come, and the short ones have their answers.
+  bool IsQuiet();
   // Ends all calls with Unavailable.
   void EndCalls();
 
@@ -41,6 +43,7 @@ class ServerConnection final : public Http2Connection, private StreamConnection 
   Loop& loop() override { return Http2Connection::loop(); }
   std::shared_ptr<const Certificate> certificate() const override { return socket().certificate(); }
   void SendSoon(int32_t stream) override;
+  void SendAway(int32_t stream, base::TimePoint hold_until) override;
   const ServerAddress& address() const override { return address_; }
   void ServeHttp(int32_t stream, HttpRequest request, bool ended) override;
 

@@ -19,6 +19,7 @@
 #include "rpc/http_handler.h"
 #include "rpc/net/loop.h"
 #include "rpc/server/server.h"
+#include "rpc/server/waiting_room.h"
 
 namespace rpc {
 
@@ -28,6 +29,7 @@ struct ServerState {
   const Registry& registry;
   // Calls that exist, because their stream is open or their handler has not ended.
   std::atomic<size_t> calls = 0;
+  ExpectedReturns returns;
 };
 
 class ServerStream : public Http2Stream {
@@ -36,6 +38,8 @@ class ServerStream : public Http2Stream {
   virtual void OnUnsent() = 0;
   // The server stops, so the stream must end.
   virtual void OnServerStop() = 0;
+  // True if a handler works on an answer that should come soon.
+  virtual bool IsAnswering() const { return false; }
 
  protected:
   ~ServerStream() = default;
@@ -53,6 +57,9 @@ class StreamConnection {
   // Must be called when the stream has something to send. ServerStream::OnUnsent is called at the
   // end of the turn.
   virtual void SendSoon(int32_t stream) = 0;
+
+  // See Call::SendAway.
+  virtual void SendAway(int32_t stream, base::TimePoint hold_until) = 0;
 
   // The address to which the client has connected.
   virtual const ServerAddress& address() const = 0;

@@ -45,6 +45,7 @@ constexpr Method kAuthenticate = {
     .path = "/etcdserverpb.Auth/Authenticate",
     .routes = {"/v3/auth/authenticate"},
     .right = MethodRight::kNone,
+    .needs_no_leader = EveryRequest,
     .keys = kNoKeys,
     .audited_fields = "name",
 };
@@ -251,9 +252,10 @@ void AuthService::Authenticate(const rpc::Call& call,
 }
 
 bool AuthService::LogsInAlone(const rpc::Call& call) const {
-  return gate_->LeaderIsGone() && state_->auth_enabled() && authenticator_->knows_rights() &&
-         gate_->CheckMember().ok() && gate_->CheckLeaderWanted(call).ok() &&
-         !gate_->StateIsUnconfirmed() && !gate_->stopping();
+  const absl::Status member = gate_->CheckMember();
+  return gate_->IsCutOff() && state_->auth_enabled() && authenticator_->knows_rights() &&
+         (member.ok() || member == ErrorStatus(WireError::kDiskFull)) &&
+         gate_->CheckLeaderWanted(call).ok() && !gate_->StateIsUnconfirmed() && !gate_->stopping();
 }
 
 void AuthService::LogInAlone(const rpc::Call& call,

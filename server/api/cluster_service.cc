@@ -46,6 +46,11 @@ constexpr Method kMemberList = {
     .path = "/etcdserverpb.Cluster/MemberList",
     .routes = {"/v3/cluster/member/list"},
     .right = MethodRight::kUser,
+    .needs_no_leader =
+        [](const std::string& bytes) {
+          const auto request = rpc::Decode<etcdserverpb::MemberListRequest>(bytes);
+          return request.ok() && !request->linearizable();
+        },
     .keys = kNoKeys,
 };
 

@@ -37,6 +37,11 @@ constexpr Method kRange = {
     .path = "/etcdserverpb.KV/Range",
     .routes = {"/v3/kv/range"},
     .right = MethodRight::kState,
+    .needs_no_leader =
+        [](const std::string& bytes) {
+          const auto request = rpc::Decode<etcdserverpb::RangeRequest>(bytes);
+          return request.ok() && request->serializable();
+        },
     .keys = kRangeOf<etcdserverpb::RangeRequest>,
     .audited_fields = "key range_end limit revision",
     .load = MethodLoad::kRead,
@@ -82,6 +87,11 @@ constexpr Method kTxn = {
     .path = "/etcdserverpb.KV/Txn",
     .routes = {"/v3/kv/txn"},
     .right = MethodRight::kState,
+    .needs_no_leader =
+        [](const std::string& bytes) {
+          const auto request = rpc::Decode<etcdserverpb::TxnRequest>(bytes);
+          return request.ok() && IsSerializable(*request);
+        },
     .keys = kKeysBy<etcdserverpb::TxnRequest, KeysOfTxn>,
     .audited_fields =
         "compare key version mod_revision lease range_end success request_range limit revision "
@@ -130,8 +140,7 @@ bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRe
     return false;
   }
   // If there is an error, the read is done again in the usual way, which reports it.
-  if (gate_->stopping() || !gate_->CheckLeaderWanted(call).ok()) return false;
-  if (gate_->StateIsUnconfirmed()) return false;
+  if (!gate_->MayReadAtOnce(call)) return false;
   const auto caller = gate_->CallerOf(call);
   if (!caller.ok()) return false;
   store::Pieces pieces;

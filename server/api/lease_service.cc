@@ -90,6 +90,10 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
     const Gate& gate = *service_->gate_;
     absl::Status served = gate.CheckServed();
     if (served.ok()) served = gate.CheckLeaderWanted(*shared_->stream);
+    // The client must try another member soon. But after "no leader" it may give up its leases.
+    if (std::exchange(has_served_, true) && served == ErrorStatus(WireError::kNoLeader) &&
+        !gate.LeaderIsLongGone())
+      served = ErrorStatus(WireError::kTimeoutLeaderFailed);
     if (!served.ok()) return shared_->stream->Finish(served);
     const absl::Status began = shared_->Began();
     if (!began.ok()) return shared_->stream->Abort(began);
@@ -191,6 +195,7 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
 
   const LeaseService* const service_;
   const std::shared_ptr<Shared> shared_;
+  bool has_served_ = false;
 };
 
 void LeaseService::CheckKeys(const rpc::Call& call, int64_t lease, bool write,

@@ -59,6 +59,7 @@ constexpr Method kDefragment = {
     .path = "/etcdserverpb.Maintenance/Defragment",
     .routes = {"/v3/maintenance/defragment"},
     .right = MethodRight::kAdmin,
+    .needs_no_leader = EveryRequest,
     .keys = kNoKeys,
     .durations = {.name = "etcd_disk_backend_defrag_duration_seconds",
                   .help = "The duration of Defragment requests, which have nothing to do.",
@@ -70,6 +71,7 @@ constexpr Method kHash = {
     .path = "/etcdserverpb.Maintenance/Hash",
     .routes = {"/v3/maintenance/hash"},
     .right = MethodRight::kAdmin,
+    .needs_no_leader = EveryRequest,
     .keys = kNoKeys,
     .durations = {.name = "etcd_mvcc_hash_duration_seconds",
                   .help = "The duration of Hash requests.",
@@ -81,6 +83,7 @@ constexpr Method kHashKV = {
     .path = "/etcdserverpb.Maintenance/HashKV",
     .routes = {"/v3/maintenance/hashkv"},
     .right = MethodRight::kAdmin,
+    .needs_no_leader = EveryRequest,
     .keys = kNoKeys,
     .audited_fields = "revision",
     .durations = {.name = "etcd_mvcc_hash_rev_duration_seconds",
@@ -251,6 +254,12 @@ void MaintenanceService::Status(const rpc::UnaryDone& done) const {
   }
   if (node.state_lost) {
     response.add_errors(std::string(ErrorStatus(WireError::kStateLost).message()));
+  }
+  // Tools take any error for ill health, so a disk is named only when it has an effect.
+  if (node.steps_back) {
+    response.add_errors(std::string(ErrorStatus(WireError::kDiskFull).message()));
+  } else if (node.quorum_lacks_room) {
+    response.add_errors("datum: the disk of this member is nearly full");
   }
   for (const auto& alarm : state_->alarms()) response.add_errors(AlarmText(alarm));
   rpc::Reply(done, absl::OkStatus(), response);

@@ -21,6 +21,7 @@ constexpr int64_t kKeysMax = 1 << 20;
 constexpr Method kRangeStream = {
     .path = "/etcdserverpb.KV/RangeStream",
     .right = MethodRight::kState,
+    .needs_no_leader = EveryRequest,
     .keys = kRangeOf<etcdserverpb::RangeRequest>,
     .audited_fields = "key range_end limit revision",
     .is_one_read = true,

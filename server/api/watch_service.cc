@@ -36,6 +36,18 @@ class StreamSink final : public store::WatchSink {
                                  [charge](size_t bytes) { charge->Add(bytes); }});
   }
   void End(absl::Status status) override { stream_->Abort(std::move(status)); }
+  bool AwaitNewest(std::function<void(absl::StatusOr<int64_t>)> done) override {
+    const raft::Index applied = state_->applied_index();
+    const int64_t revision = state_->revision();
+    gate_->ReadWhileLed(gate_->DeadlineOf(*stream_), [=, gate = gate_](const absl::Status& ready) {
+      if (!ready.ok()) return done(ready);
+      // The state may have gone on, with a write that the client has sent just after its watch.
+      // An entry makes one revision at most.
+      const raft::Index awaited = std::max(applied, gate->replica().status().read_index);
+      done(revision + static_cast<int64_t>(awaited - applied));
+    });
+    return true;
+  }
   std::string WhyDenied(std::string_view key, std::string_view range_end, bool running) override {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();
     if (!rights->enabled) return "";
@@ -45,6 +57,9 @@ class StreamSink final : public store::WatchSink {
       auto caller = gate_->CallerOf(*stream_);
       allowed = caller.status();
       if (caller.ok()) caller_ = *std::move(caller);
+      // A stream keeps its first token. The rights below also notice a new password.
+      if (!caller_.user.empty() && allowed == ErrorStatus(WireError::kInvalidAuthToken))
+        allowed = absl::OkStatus();
     }
     if (allowed.ok()) allowed = rights->CheckRead(caller_, key, range_end);
     if (allowed.ok()) return "";
@@ -164,7 +179,8 @@ absl::Status WatchService::CheckNotFenced() const {
 
 void WatchService::EndStreamsWithoutLeader() {
   if (const absl::Status fenced = CheckNotFenced(); !fenced.ok()) hub_->EndAll(fenced);
-  const bool gone = gate_->LeaderIsGone();
+  if (gate_->replica().status().steps_back) hub_->EndAll(ErrorStatus(WireError::kDiskFull));
+  const bool gone = gate_->LeaderIsLongGone();
   std::lock_guard lock(mutex_);
   std::erase_if(want_leader_, [&](const std::weak_ptr<rpc::Stream>& weak) {
     const std::shared_ptr<rpc::Stream> stream = weak.lock();

@@ -141,7 +141,7 @@ class Guard {
     const std::optional<std::string_view> token = TokenIn(call);
     return token && IsProvisional(*token) && !confirmed_->Contains(*token);
   }
-  bool IsEmergency() const { return is_for_emergencies_ && gate_->LeaderIsGone(); }
+  bool IsEmergency() const { return is_for_emergencies_ && gate_->IsCutOff(); }
   absl::Status Judge(const absl::StatusOr<store::Caller>& caller) const {
     if (!state_->auth_enabled()) return absl::OkStatus();
     const absl::Status allowed = CheckRight(caller);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/calls/decoded_memory.h"
+#include "server/calls/send_away.h"
 #include "server/root_password/required_auth.h"
 
 namespace server {
@@ -28,6 +29,8 @@ void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
   }
   // In front of the guard, so that refused calls are logged too.
   if (steps.audit != nullptr) steps.audit->Follow(registry);
+  // In front of the audit log, because the call is repeated elsewhere.
+  SendAwayWhileBehind(steps.gate, registry);
   // In front of all that decodes a request.
   registry->Wrap([&](const Method& method, MethodRegistry::Handler handler) {
     return steps.long_work->TakeLargeRequests(

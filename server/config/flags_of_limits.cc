@@ -119,9 +119,9 @@ std::vector<Flag> MemoryFlags() {
        "The pause between two passes of the scrub. The first pass begins at the start.",
        SetDuration(&Config::scrub_pause)},
       {"min-free-bytes", kGroup, "bytes", "268435456",
-       "With less free disk space than this, the NOSPACE alarm is raised and puts are refused "
-       "until there is space again. On a small disk the limit is a twentieth of the disk, if that "
-       "is less.",
+       "With less free disk space than this, the member warns and avoids leadership. If the other "
+       "members are no quorum with room, it raises the NOSPACE alarm. On a small disk the limit is "
+       "a twentieth of the disk, if that is less.",
        SetNumber(&Config::min_free_bytes)},
       {"datum-cache-bytes", kGroup, "bytes", "419430400",
        "The memory limit of the cache for current keys and their values below 1 KiB. 400 MiB hold "

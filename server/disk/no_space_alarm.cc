@@ -1,109 +1,108 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include "server/disk/no_space_alarm.h"
-#include "base/log_values.h"
 
 #include <algorithm>
+#include <cstdio>
+#include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "base/file.h"
 #include "glog/logging.h"
 #include "proto/etcd/raft_internal.pb.h"
+#include "server/disk/data_dir.h"
 
 namespace server {
 namespace {
 
+// During this pause, an operator who has freed the space can still see the alarm and clear it.
 constexpr base::Duration kQuotaPause = std::chrono::seconds(10);
-constexpr base::Duration kTransferPause = std::chrono::seconds(30);
+// A new leader needs a moment to learn whose disks have room.
+constexpr base::Duration kDiskPause = std::chrono::seconds(1);
+constexpr base::Duration kWarningPause = std::chrono::hours(1);
+constexpr uint64_t kWarningPercent = 80;
+
+std::string QuotaFacts(const State& state, const Quota& quota) {
+  return absl::StrCat(" store_bytes=", state.size_bytes(),
+                      " quota_backend_bytes=", quota.bytes_max(), " help=\"`datumctl compaction ",
+                      state.revision(),
+                      "` drops the history, and --auto-compaction-retention=1h keeps it short. Or "
+                      "delete keys, or raise --quota-backend-bytes\"");
+}
 
 }  // namespace
 
+NoSpaceAlarm::NoSpaceAlarm(NoSpaceAlarmOptions options, Replica* replica, const State* state,
+                           const Quota* quota)
+    : options_(std::move(options)), replica_(replica), state_(state), quota_(quota) {
+  has_file_ = Exists(options_.own_path);
+  is_inherited_ = has_file_ || options_.may_be_own;
+}
+
 void NoSpaceAlarm::Update(base::TimePoint now) {
-  const absl::Status checked = space_.Check();
-  LOG_IF_EVERY_N(WARNING, !checked.ok(), 200)
-      << "free space unknown error=" << base::Quoted(checked.message());
-  const std::set<uint64_t> full = MembersWithoutSpace();
-  const bool raised = full.contains(options_.member_id);
-  LogIfChanged(raised);
-  if (space_.low() && now >= transfer_due_ && Leads() && OthersHaveSpace(full)) {
-    transfer_due_ = now + kTransferPause;
-    replica_->TransferLeadership(raft::kNobody);
-  }
+  const raft::NodeStatus node = replica_->status();
+  WarnOfQuota(now);
   quota_->ForgetEndedAlarm();
-  // The disk of a learner must not stop the voters.
-  const bool needs_alarm = space_.low() && !replica_->status().is_learner;
-  if (space_.low() && !needs_alarm) {
-    LOG_EVERY_N(WARNING, 1200) << "disk nearly full effect=\"this learner ends when it is full\"";
-  }
-  if (needs_alarm && !raised) {
-    Publish(true, now);
-  } else if (!needs_alarm && raised && QuotaHasSpace(now) &&
-             (space_.alarm_is_ours() || quota_->alarm_is_ours())) {
-    Publish(false, now);
-  } else if (!space_.low() && !raised) {
-    space_.AlarmCleared();
-    quota_has_space_since_.reset();
-  }
-}
+  if (node.quorum_lacks_room || !disk_was_full_at_) disk_was_full_at_ = now;
+  if (!quota_->HasSpaceAgain() || !quota_was_full_at_ || !state_->no_space())
+    quota_was_full_at_ = now;
+  const bool disks_have_room = now >= *disk_was_full_at_ + kDiskPause;
+  const bool all_have_room = disks_have_room && now >= *quota_was_full_at_ + kQuotaPause;
 
-void NoSpaceAlarm::LogIfChanged(bool raised) {
-  if (raised == logged_raised_) return;
-  logged_raised_ = raised;
-  if (!raised) {
-    LOG(INFO) << "NOSPACE alarm cleared";
-  } else if (space_.low()) {
-    LOG(WARNING)
-        << "NOSPACE alarm raised cause=\"the disk is nearly full\" effect=\"no member of the "
-           "cluster accepts puts\"";
-  } else {
-    LOG(WARNING)
-        << "NOSPACE alarm raised store_bytes=" << state_->size_bytes()
-        << " quota_backend_bytes=" << quota_->bytes_max()
-        << " effect=\"no member of the cluster accepts puts\" help=\"compact the history, or "
-           "delete keys\"";
-  }
-}
-
-bool NoSpaceAlarm::Leads() const {
-  const raft::NodeStatus status = replica_->status();
-  return status.leader == status.self;
-}
-
-std::set<uint64_t> NoSpaceAlarm::MembersWithoutSpace() const {
-  std::set<uint64_t> full;
+  bool raised = false;
   for (const etcdserverpb::AlarmMember& alarm : state_->alarms()) {
-    if (alarm.alarm() == etcdserverpb::NOSPACE) full.insert(alarm.memberid());
+    if (alarm.alarm() != etcdserverpb::NOSPACE) continue;
+    const uint64_t id = alarm.memberid();
+    raised |= id == options_.member_id;
+    // A member that is down cannot clear its alarm.
+    if (all_have_room && node.leader == node.self && id != options_.member_id) {
+      const Membership membership = state_->membership();
+      if ((membership.Find(id) != nullptr && !options_.is_connected(id)) ||
+          std::ranges::count(membership.removed, id) > 0)
+        Publish(id, false, now);
+    }
   }
-  return full;
+  NoteRaised(raised, node.quorum_lacks_room);
+  if (!raised && node.quorum_lacks_room && node.leader != raft::kNobody) {
+    was_for_disk_ = true;
+    Publish(options_.member_id, true, now);
+  }
+  const bool may_be_for_quota = is_inherited_ || quota_->alarm_is_ours();
+  if (raised && (may_be_for_quota ? all_have_room : was_for_disk_ && disks_have_room))
+    Publish(options_.member_id, false, now);
 }
 
-// If the disks of all members are nearly full, leadership stays where it is.
-bool NoSpaceAlarm::OthersHaveSpace(const std::set<uint64_t>& full) const {
-  const Membership membership = state_->membership();
-  return std::any_of(membership.members.begin(), membership.members.end(), [&](const auto& item) {
-    return item.first != options_.member_id && !item.second.is_learner &&
-           !full.contains(item.first);
-  });
+void NoSpaceAlarm::WarnOfQuota(base::TimePoint now) {
+  const uint64_t percent = static_cast<uint64_t>(state_->size_bytes()) * 100 / quota_->bytes_max();
+  // A store that stays near the mark must not fill the log.
+  if (percent < kWarningPercent - 10) warning_due_ = now;
+  if (percent < kWarningPercent || now < warning_due_) return;
+  warning_due_ = now + kWarningPause;
+  LOG(WARNING) << "quota nearly used percent=" << percent << QuotaFacts(*state_, *quota_);
 }
 
-// True if the store has been below its quota for kQuotaPause. During this pause, an operator who
-// has freed the space can still see the alarm and clear it.
-bool NoSpaceAlarm::QuotaHasSpace(base::TimePoint now) {
-  if (!quota_->alarm_is_ours()) return true;
-  if (!quota_->HasSpaceAgain()) {
-    quota_has_space_since_.reset();
-    return false;
-  }
-  if (!quota_has_space_since_.has_value()) quota_has_space_since_ = now;
-  return now - *quota_has_space_since_ >= kQuotaPause;
+void NoSpaceAlarm::NoteRaised(bool raised, bool for_disk) {
+  is_inherited_ &= raised;
+  const bool is_own = raised && (is_inherited_ || was_for_disk_ || quota_->alarm_is_ours());
+  if (is_own && !has_file_) has_file_ = base::PosixFileSystem().Open(options_.own_path, true).ok();
+  if (!is_own && has_file_) has_file_ = std::remove(options_.own_path.c_str()) != 0;
+  if (std::exchange(was_raised_, raised) == raised) return;
+  LOG_IF(INFO, !raised) << "NOSPACE alarm cleared";
+  LOG_IF(WARNING, raised)
+      << "NOSPACE alarm raised effect=\"no member of the cluster accepts puts\""
+      << (for_disk
+              ? " cause=\"the disk is nearly full, and the other members are no quorum with room\""
+              : QuotaFacts(*state_, *quota_));
 }
 
 // This call is repeated until the state shows the change. Applying the same change twice does no
 // harm.
-void NoSpaceAlarm::Publish(bool active, base::TimePoint now) {
+void NoSpaceAlarm::Publish(uint64_t member_id, bool active, base::TimePoint now) {
   etcdserverpb::InternalRaftRequest request;
   auto* alarm = request.mutable_alarm();
   alarm->set_action(active ? etcdserverpb::AlarmRequest::ACTIVATE
                            : etcdserverpb::AlarmRequest::DEACTIVATE);
-  alarm->set_memberid(options_.member_id);
+  alarm->set_memberid(member_id);
   alarm->set_alarm(etcdserverpb::NOSPACE);
   replica_->Publish(request.SerializeAsString(), now + options_.request_timeout,
                     [](const raft::PublishOutcome&) {});

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// no_space_alarm.h: the NOSPACE alarm of this member. It is raised while the disk is nearly full.
-// It is cleared when there is enough disk space again and the store is below its quota. An alarm
-// with another cause, such as a client's request, is not cleared.
+// no_space_alarm.h: the NOSPACE alarm, and the warnings that come before it.
+//
+// This member raises the alarm if its disk is nearly full and the others are no quorum with room.
+// SpaceGate raises it for the quota. This class clears both kinds when their cause has gone. It
+// does not clear an alarm that a client has raised.
 //
 // Threads: one, which may wait for the disk.
 
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
-#include <set>
-#include <utility>
+#include <string>
 
 #include "base/time.h"
-#include "server/disk/space_watch.h"
 #include "server/replica/quota.h"
 #include "server/replica/replica.h"
 
@@ -24,43 +25,41 @@ struct NoSpaceAlarmOptions {
   uint64_t member_id = 0;
   // The timeout for raising or clearing the alarm.
   base::Duration request_timeout;
+  // A file that exists while the alarm is this member's own, so that a restart keeps that fact.
+  std::string own_path;
+  // The file could be missing, because the disk was full.
+  bool may_be_own = false;
+  std::function<bool(uint64_t member_id)> is_connected;
 };
 
 class NoSpaceAlarm {
  public:
   // All must outlive this object.
-  NoSpaceAlarm(const NoSpaceAlarmOptions& options, SpaceWatch space, Replica* replica,
-               const State* state, const Quota* quota)
-      : options_(options),
-        space_(std::move(space)),
-        replica_(replica),
-        state_(state),
-        quota_(quota) {}
+  NoSpaceAlarm(NoSpaceAlarmOptions options, Replica* replica, const State* state,
+               const Quota* quota);
 
-  // Checks the disk and the quota, and raises or clears the alarm. A leader whose disk is nearly
-  // full transfers leadership. Must be called regularly.
-  // Requires: the state contains all alarms that are raised now.
+  // Must be called regularly. Requires: the state contains all alarms that are raised now.
   void Update(base::TimePoint now);
 
  private:
-  void LogIfChanged(bool raised);
-  bool Leads() const;
-  // The members whose NOSPACE alarm is raised.
-  std::set<uint64_t> MembersWithoutSpace() const;
-  bool OthersHaveSpace(const std::set<uint64_t>& full) const;
-  // Proposes to raise or clear the alarm.
-  void Publish(bool active, base::TimePoint now);
-  bool QuotaHasSpace(base::TimePoint now);
+  void WarnOfQuota(base::TimePoint now);
+  void NoteRaised(bool raised, bool for_disk);
+  // Proposes to raise or clear the alarm of that member.
+  void Publish(uint64_t member_id, bool active, base::TimePoint now);
 
   const NoSpaceAlarmOptions options_;
-  SpaceWatch space_;
   Replica* const replica_;
   const State* const state_;
   const Quota* const quota_;
-  base::TimePoint transfer_due_;
-  bool logged_raised_ = false;
-  // The time since which the store has been below its quota again.
-  std::optional<base::TimePoint> quota_has_space_since_;
+  // An earlier boot has raised the alarm, for an unknown cause.
+  bool is_inherited_;
+  bool has_file_;
+  bool was_for_disk_ = false;
+  bool was_raised_ = false;
+  // The last times at which the disks and the quota were a cause for an alarm.
+  std::optional<base::TimePoint> disk_was_full_at_;
+  std::optional<base::TimePoint> quota_was_full_at_;
+  base::TimePoint warning_due_ = base::TimePoint::min();
 };
 
 }  // namespace server

@@ -20,11 +20,9 @@
 namespace server {
 namespace {
 
-constexpr char kHeldName[] = "reserve";
-constexpr char kLowName[] = "reserve.low";
 // The hard limit is the soft limit divided by this.
 constexpr uint64_t kHardPart = 4;
-// The alarm is cleared at 5/4 of the soft limit. Otherwise it would be raised and cleared in turns.
+// There is enough room again at 5/4 of the soft limit. Otherwise the verdict would keep changing.
 constexpr uint64_t kBackQuarters = 5;
 
 
@@ -44,69 +42,46 @@ absl::StatusOr<DiskSpace> ReadDiskSpace(const std::string& directory) {
 }
 
 SpaceWatch::SpaceWatch(SpaceWatchOptions options, ReadSpace read_space)
-    : options_(std::move(options)), read_space_(std::move(read_space)) {
-  reserve_ = Exists(path(kHeldName))  ? Reserve::kHeld
-             : Exists(path(kLowName)) ? Reserve::kHeldLow
-                                      : Reserve::kGivenUp;
-  // A new directory has no reserve file either. If there is space, the first Check creates it.
-  low_ = reserve_ != Reserve::kHeld;
-  alarm_is_ours_ = low_;
+    : options_(std::move(options)),
+      read_space_(std::move(read_space)),
+      reserve_path_(options_.directory + "/reserve"),
+      has_reserve_(Exists(reserve_path_)) {
+  // Releases up to 0.4 gave the reserve this name during an alarm.
+  unlink((reserve_path_ + ".low").c_str());
 }
 
 absl::Status SpaceWatch::Check() {
+  using raft::DiskRoom;
   ASSIGN_OR_RETURN(const DiskSpace space, read_space_());
   const uint64_t soft = SoftLimitOf(space, options_.min_free_bytes);
   const uint64_t reserve_bytes = std::min(options_.reserve_bytes, space.all_bytes / 50);
-  const uint64_t to_take = reserve_ == Reserve::kGivenUp ? reserve_bytes : 0;
-  if (!low_ && space.free_bytes < soft) BecomeLow(space.free_bytes);
-  if (low_ && space.free_bytes < soft / kHardPart) GiveUpReserve(space.free_bytes);
-  if (low_ && space.free_bytes >= soft * kBackQuarters / 4 + to_take &&
-      (reserve_ != Reserve::kGivenUp || TakeReserve(reserve_bytes))) {
-    BecomeWell(space.free_bytes);
-  }
+  const uint64_t to_take = has_reserve_ ? 0 : reserve_bytes;
+  const uint64_t free = space.free_bytes - std::min(space.free_bytes, to_take);
+  const uint64_t enough = soft * kBackQuarters / 4;
+  const DiskRoom before = room_;
+  if (free < soft)
+    room_ = std::max(room_, free < soft / kHardPart ? DiskRoom::kFull : DiskRoom::kLow);
+  if (free >= enough) room_ = DiskRoom::kEnough;
+  if (room_ == DiskRoom::kFull && std::exchange(has_reserve_, false)) unlink(reserve_path_.c_str());
+  if (room_ != DiskRoom::kFull && !has_reserve_) has_reserve_ = TakeReserve(reserve_bytes);
+  if (room_ == before) return absl::OkStatus();
+  const std::string facts = absl::StrCat(" data_dir=", options_.directory,
+                                         " free_mib=", base::MebiBytes(space.free_bytes));
+  LOG_IF(INFO, room_ == DiskRoom::kEnough) << "disk has space" << facts;
+  LOG_IF(WARNING, room_ != DiskRoom::kEnough)
+      << (room_ == DiskRoom::kFull ? "disk full" : "disk nearly full") << facts
+      << " wanted_mib=" << base::MebiBytes(enough + (has_reserve_ ? 0 : reserve_bytes))
+      << " help=\"free space on this disk, or enlarge it\"";
   return absl::OkStatus();
 }
 
-void SpaceWatch::BecomeLow(uint64_t free_bytes) {
-  LOG(WARNING)
-      << "disk nearly full data_dir=" << options_.directory
-      << " free_mib=" << base::MebiBytes(free_bytes)
-      << " action=\"raises the NOSPACE alarm: puts are refused until there is space, reads "
-         "and deletes are served\"";
-  low_ = true;
-  alarm_is_ours_ = true;
-  // A rename needs no space.
-  if (reserve_ == Reserve::kHeld && rename(path(kHeldName).c_str(), path(kLowName).c_str()) == 0) {
-    reserve_ = Reserve::kHeldLow;
-  }
-}
-
-void SpaceWatch::GiveUpReserve(uint64_t free_bytes) {
-  if (reserve_ == Reserve::kGivenUp) return;
-  LOG(WARNING) << "disk full data_dir=" << options_.directory
-               << " free_mib=" << base::MebiBytes(free_bytes)
-               << " action=\"deletes the reserve file, so that the log can grow\"";
-  unlink(path(kLowName).c_str());
-  unlink(path(kHeldName).c_str());
-  reserve_ = Reserve::kGivenUp;
-}
-
-bool SpaceWatch::TakeReserve(uint64_t bytes) {
-  const int fd = open(path(kLowName).c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0600);
+bool SpaceWatch::TakeReserve(uint64_t bytes) const {
+  const int fd = open(reserve_path_.c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0600);
   if (fd < 0) return false;
   const bool taken = bytes == 0 || posix_fallocate(fd, 0, static_cast<off_t>(bytes)) == 0;
   close(fd);
-  if (!taken) unlink(path(kLowName).c_str());
-  if (taken) reserve_ = Reserve::kHeldLow;
+  if (!taken) unlink(reserve_path_.c_str());
   return taken;
-}
-
-void SpaceWatch::BecomeWell(uint64_t free_bytes) {
-  if (rename(path(kLowName).c_str(), path(kHeldName).c_str()) != 0) return;
-  reserve_ = Reserve::kHeld;
-  low_ = false;
-  LOG(INFO) << "disk has space data_dir=" << options_.directory
-            << " free_mib=" << base::MebiBytes(free_bytes);
 }
 
 }  // namespace server

@@ -2,15 +2,9 @@
 //
 // space_watch.h: reacts before the disk is full.
 //
-// Below the soft limit of free space, this member raises the NOSPACE alarm, so that the cluster
-// refuses puts, and transfers leadership. Below the hard limit it deletes a reserve file. The log
-// then has space for the requests that free more: deletes, compactions, and clearing the alarm.
-// When there is space again, the reserve is allocated again, and the alarm is cleared if this class
-// raised it.
-//
-// After a restart, the name of the reserve file shows what has happened before. `reserve`: there
-// was enough space. `reserve.low`: this class has raised the alarm. No file: the reserve was
-// deleted.
+// Below the soft limit of free space, the disk is low. Below the hard limit it is full, and this
+// class deletes a reserve file. The log then has space for votes, and for the requests that free
+// more: deletes, compactions, and clearing the alarm. raft/core/disk_room.cc has the consequences.
 //
 // Threads: one.
 
@@ -21,6 +15,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "raft/core/message.h"
 
 namespace server {
 
@@ -39,7 +34,7 @@ struct DiskSpace {
   uint64_t all_bytes = 0;
 };
 
-// With less free space than this, the NOSPACE alarm is raised.
+// With less free space than this, the disk is low.
 inline uint64_t SoftLimitOf(const DiskSpace& space, uint64_t min_free_bytes) {
   return std::min(min_free_bytes, space.all_bytes / 20);
 }
@@ -58,28 +53,18 @@ class SpaceWatch {
   // Checks the free space, and deletes or allocates the reserve. Errors: those of ReadSpace.
   absl::Status Check();
 
-  // True if this member's NOSPACE alarm should be raised, as of the last Check.
-  bool low() const { return low_; }
-  // True if this class has raised the alarm, so that it may also clear it.
-  bool alarm_is_ours() const { return alarm_is_ours_; }
-  // Must be called when the alarm has been cleared.
-  void AlarmCleared() { alarm_is_ours_ = false; }
+  // As of the last Check.
+  raft::DiskRoom room() const { return room_; }
+  bool has_reserve() const { return has_reserve_; }
 
  private:
-  // The reserve file: `reserve`, `reserve.low` or none.
-  enum class Reserve { kHeld, kHeldLow, kGivenUp };
-
-  void BecomeLow(uint64_t free_bytes);
-  void BecomeWell(uint64_t free_bytes);
-  void GiveUpReserve(uint64_t free_bytes);
-  bool TakeReserve(uint64_t bytes);
-  std::string path(const char* name) const { return options_.directory + "/" + name; }
+  bool TakeReserve(uint64_t bytes) const;
 
   const SpaceWatchOptions options_;
   const ReadSpace read_space_;
-  Reserve reserve_;
-  bool low_;
-  bool alarm_is_ours_;
+  const std::string reserve_path_;
+  bool has_reserve_;
+  raft::DiskRoom room_ = raft::DiskRoom::kEnough;
 };
 
 }  // namespace server

@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "raft/node/replay.h"
 #include "server/disk/lost_promises.h"
 #include "server/disk/one_owner.h"
 #include "server/disk/space_watch.h"
@@ -224,6 +225,16 @@ absl::Status Storage::StartMember() {
   machine = std::move(started.machine);
   log = std::move(started.log);
   start = std::move(started.node);
+  // Some file systems cannot map files. The member then serves as after a power loss.
+  auto mark = ShownFile::Open(directory->log() + "/shown");
+  LOG_IF(WARNING, !mark.ok()) << "applied entries not noted error="
+                              << base::Quoted(mark.status().message());
+  if (mark.ok()) {
+    shown = *std::move(mark);
+    start.shown = shown->position();
+    RETURN_IF_ERROR(RaiseFormatFor(start.tail));
+    raft::ReplayShown(machine.get(), &start);
+  }
   datum::start::Notes segments;
   NoteSegments(directory->path(), identity().data_dir_uuid(), &segments);
   NoteOwner(&files, *directory, *promises, segments.SerializeAsString());

@@ -21,6 +21,7 @@
 #include "raft/node/node_start.h"
 #include "server/config/config.h"
 #include "server/disk/data_dir.h"
+#include "server/disk/shown_file.h"
 #include "server/members/peer_book.h"
 #include "server/replica/membership.h"
 #include "store/kv_machine.h"
@@ -44,6 +45,8 @@ struct Storage {
   std::unique_ptr<store::Promises> promises;
   std::unique_ptr<store::KvMachine> machine;
   std::unique_ptr<store::RaftLog> log;
+  // May be null.
+  std::unique_ptr<ShownFile> shown;
   // The first members of the cluster, if this member was one of them. Empty if it joined later.
   std::vector<Member> founders;
   // Addresses of the other members, for use until the membership has been applied.

@@ -46,8 +46,8 @@ bool IsLogLong(const Storage& storage, uint64_t min_free_bytes) {
 
 }  // namespace
 
-Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpaceAlarm* alarm,
-               CompactionWaiters* compactions)
+Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, SpaceWatch* space,
+               NoSpaceAlarm* alarm, CompactionWaiters* compactions)
     : request_timeout_(config.RequestTimeout()),
       min_free_bytes_(config.min_free_bytes),
       log_reserve_follows_store_(config.log_reserve_follows_store),
@@ -56,6 +56,7 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpace
       storage_(storage),
       node_(node),
       compactions_(compactions),
+      space_(space),
       alarm_(alarm),
       auto_compaction_(
           *ParseAutoCompaction(config.auto_compaction_mode, config.auto_compaction_retention)),
@@ -86,8 +87,8 @@ base::Duration Upkeep::Once(base::TimePoint now) {
   PrepareSegment(storage_);
   // Calls that wait for a compaction must end in time, even if the state is lost.
   compactions_->EndFinished(storage_->machine->dropped_to(), now);
-  // A lost state needs no upkeep.
-  if (storage_->machine->lost()) return kPause;
+  // A lost state needs no upkeep. On a full disk, a flush would end the process.
+  if (storage_->machine->lost() || node_->status().steps_back) return kPause;
   const auto more = storage_->machine->CompactStep(kCompactStepRecords);
   LOG_IF(ERROR, !more.ok()) << "compaction failed error=" << base::Quoted(more.status().message());
   storage_->machine->SettleIfDue();
@@ -105,6 +106,18 @@ base::Duration Upkeep::Once(base::TimePoint now) {
 }
 
 base::Duration Upkeep::CheckSpace(base::TimePoint now) {
+  if (is_standby_) return std::chrono::hours(1);
+  const raft::DiskRoom before = space_->room();
+  const absl::Status checked = space_->Check();
+  LOG_IF_EVERY_N(WARNING, !checked.ok(), 200)
+      << "free space unknown error=" << base::Quoted(checked.message());
+  if (space_->room() != before) node_->Report(raft::DiskChecked{space_->room()});
+  const bool steps_back = node_->status().steps_back;
+  if (std::exchange(steps_back_, steps_back) != steps_back && steps_back) {
+    LOG(WARNING)
+        << "member steps back cause=\"its disk is full\" effect=\"it serves no clients and "
+           "takes no entries until it has room. The other members go on\"";
+  }
   if (state_is_current_ && !storage_->machine->lost()) alarm_->Update(now);
   return kSpaceLookInterval;
 }

@@ -17,6 +17,7 @@
 #include "server/config/auto_compaction.h"
 #include "server/config/config.h"
 #include "server/disk/no_space_alarm.h"
+#include "server/disk/space_watch.h"
 #include "server/disk/storage.h"
 #include "server/replica/compaction_waiters.h"
 #include "store/scrub.h"
@@ -26,8 +27,8 @@ namespace server {
 class Upkeep {
  public:
   // All must outlive this object.
-  Upkeep(const Config& config, Storage* storage, raft::Node* node, NoSpaceAlarm* alarm,
-         CompactionWaiters* compactions);
+  Upkeep(const Config& config, Storage* storage, raft::Node* node, SpaceWatch* space,
+         NoSpaceAlarm* alarm, CompactionWaiters* compactions);
 
   // Must be called when the state contains everything that was committed before this boot. Until
   // then, alarms and revisions may be outdated, so no alarm is changed and no automatic
@@ -71,12 +72,15 @@ class Upkeep {
   Storage* const storage_;
   raft::Node* const node_;
   CompactionWaiters* const compactions_;
+  SpaceWatch* const space_;
   NoSpaceAlarm* const alarm_;
   AutoCompaction auto_compaction_;
   store::Scrub scrub_;
   std::atomic<bool> state_is_current_{false};
   std::atomic<uint64_t> kept_after_ = UINT64_MAX;
   base::TimePoint look_due_;
+  // Used by CheckSpace.
+  bool steps_back_ = false;
   // Used by Reclaim: the last compaction that has ended, and when it saw that.
   int64_t dropped_to_ = 0;
   base::TimePoint dropped_at_;

@@ -57,6 +57,7 @@ bool MayRaise(const FormatStatusResponse& status) {
 constexpr Method kStatus = {
     .path = "/datum.format.ClusterFormat/Status",
     .right = MethodRight::kUser,
+    .needs_no_leader = EveryRequest,
     .keys = kNoKeys,
 };
 

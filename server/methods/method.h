@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 #include "base/time.h"
@@ -64,6 +65,8 @@ struct DurationMetric {
   bool has_failures = false;
 };
 
+inline bool EveryRequest(const std::string& /*request*/) { return true; }
+
 // The routes of etcd's services begin with the first, and all others with the second.
 inline constexpr std::string_view kEtcdPrefix = "/v3/";
 inline constexpr std::string_view kOwnPrefix = "/datum/v1/";
@@ -77,8 +80,10 @@ struct Method {
 
   Required<MethodRight> right;
   // An operator needs it when the quorum is lost. So it accepts a provisional token
-  // (server/auth/tokens.h) by what this member knows.
+  // (server/auth/tokens.h) by what this member knows, and is never sent to another member.
   bool for_emergencies = false;
+  // True for a request that a member without a leader serves. It gets no bytes for a stream.
+  bool (*needs_no_leader)(const std::string& request) = nullptr;
   // A refused caller gets the code Unknown, as from etcd's locks and elections.
   bool hides_refusal_code = false;
 

@@ -125,6 +125,8 @@ void ServerMetrics::WriteNode(MetricsPage* page) const {
   gauge("datum_raft_abstaining",
         "1 while this member does not vote, because it may have lost acknowledged entries.",
         status.abstaining);
+  gauge("datum_disk_nearly_full", "1 while the disk has less free space than --min-free-bytes.",
+        status.room != raft::DiskRoom::kEnough);
   gauge("datum_state_lost", "1 while this member replaces its damaged state.", status.state_lost);
   MetricsPage::Metric waits =
       page->Gauge("datum_commit_wait",

@@ -51,7 +51,8 @@ bool Announcer::PublishAttributes() {
 // cluster could then lose its quorum.
 bool Announcer::WaitUntilVoting() {
   while (!CheckVoting(member_->node.status(), member_->state.membership()).ok() ||
-         services_->format_raises_soon() || !member_->start_tasks.Check().ok()) {
+         member_->node.status().is_behind || services_->format_raises_soon() ||
+         !member_->start_tasks.Check().ok()) {
     if (worker_.StopsWithin(kVotePause)) return false;
   }
   return true;

@@ -16,6 +16,7 @@ namespace {
 constexpr Method kReflection = {
     .path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
     .right = MethodRight::kNone,
+    .for_emergencies = true,
     .keys = kNoKeys,
 };
 

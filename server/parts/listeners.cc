@@ -70,7 +70,8 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
 rpc::ServerOptions ClientSocketOptions(const Config& config) {
   return {.keepalive_timeout = config.grpc_keepalive_timeout,
           .descriptors_percent = 60,
-          .unread_max = config.unread_timeout};
+          .unread_max = config.unread_timeout,
+          .probe_paths = {"/livez", "/readyz", "/health", "/metrics"}};
 }
 
 rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls, const Router& router,
@@ -141,6 +142,10 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
   // One server for both, so that they share the limits on memory and connections.
   rpc::ServerOptions options = ClientOptions(config, member->tls, router, *client_methods);
   options.reserved = std::move(reserved);
+  options.is_behind = [member] { return member->replica.status().is_behind; };
+  // Long enough for an election, and shorter than etcdctl's --dial-timeout.
+  options.first_hold =
+      std::min<base::Duration>(3 * config.election_timeout, std::chrono::milliseconds(1500));
   const std::vector<std::string> nacos_grpc_urls = NacosGrpcUrls(config);
   if (nacos != nullptr) {
     for (rpc::ServerAddress& address :
@@ -168,6 +173,10 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
   if (!config.listen_metrics_urls.empty())
     LogRoutes("metrics", Port::kMetrics, router, *client_methods);
   return absl::OkStatus();
+}
+
+void Listeners::Drain(base::Duration patience) {
+  if (for_clients_ != nullptr) for_clients_->Drain(patience);
 }
 
 void Listeners::Close(LocalMember* member, base::Duration grace,

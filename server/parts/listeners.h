@@ -30,6 +30,8 @@ class Listeners {
   // All arguments must outlive Close. `nacos` may be null. Errors: those of rpc::Server::Start.
   absl::Status Open(LocalMember* member, const MethodRegistry* client_methods, const Router& router,
                     const nacos::Face* nacos, Reserved reserved);
+  // See rpc::Server::Drain.
+  void Drain(base::Duration patience);
   // Lets the calls of clients end for `grace`, and then stops the node of `member`.
   // `after_node` must end the calls that wait for something else.
   void Close(LocalMember* member, base::Duration grace, const std::function<void()>& after_node);

@@ -103,14 +103,17 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
            config.IsStandby() ? raft::NodeStart{.boot_count = 1} : storage->start,
            metrics.node().Measure({&clock, &log, storage->promises.get(), storage->machine.get(),
                                    &peers, &snapshots_out, &raft_runner, nullptr,
-                                   &storage->log_barrier}),
+                                   &storage->log_barrier, storage->shown.get()}),
            [this](const raft::NodeStatus& status) { OnStatus(status); }),
       changer(&replica, &state, &clock),
       keeper(config.name, KeeperParts()),
       quota(&state, config.quota_backend_bytes),
-      alarm({storage->identity().member_id(), config.RequestTimeout()},
-            WatchedSpace(config, *storage), &replica, &state, &quota),
-      upkeep(config, storage.get(), &node, &alarm, &compactions),
+      space(WatchedSpace(config, *storage)),
+      alarm({storage->identity().member_id(), config.RequestTimeout(),
+             storage->directory->log() + "/own-alarm", !space.has_reserve(),
+             [this](uint64_t id) { return peers.ConnectedSince(id).has_value(); }},
+            &replica, &state, &quota),
+      upkeep(config, storage.get(), &node, &space, &alarm, &compactions),
       introductions(&replica, &state, &changer, &peers, &clock, &dialer,
                     {config.replace_wiped_members, storage->founders,
                      AnswerAbout(config, storage->identity()), config.auto_members,
@@ -340,7 +343,7 @@ void LocalMember::FinishStop() {
   peers.Disconnect();
   leases.FileLast();
   // After this, the next boot need not apply any entry again.
-  storage->machine->Flush();
+  if (space.room() != raft::DiskRoom::kFull) storage->machine->Flush();
 }
 
 std::function<int64_t()> LocalMember::CalendarMs() const {

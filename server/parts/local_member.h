@@ -113,6 +113,7 @@ class LocalMember {
   MemberKeeper keeper;
   Quota quota;
   CompactionWaiters compactions;
+  SpaceWatch space;
   NoSpaceAlarm alarm;
   Upkeep upkeep;
   IntroduceService introductions;

@@ -23,12 +23,14 @@ constexpr base::Duration kSteadyAfter = std::chrono::seconds(5);
 constexpr Method kHealthCheck = {
     .path = "/grpc.health.v1.Health/Check",
     .right = MethodRight::kNone,
+    .for_emergencies = true,
     .keys = kNoKeys,
 };
 
 constexpr Method kHealthWatch = {
     .path = "/grpc.health.v1.Health/Watch",
     .right = MethodRight::kNone,
+    .for_emergencies = true,
     .keys = kNoKeys,
 };
 
@@ -164,8 +166,9 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   calls->AddCheck([this] { policies_.expiry().Step(); });
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
   calls->AddCheck([this] {
-    // No key changes behind a fence, so they would wait for ever.
-    if (gate_->replica().mode() == ReplicaMode::kFenced) waiters_.WakeAll();
+    // No key changes here, so they would wait for ever.
+    if (gate_->replica().mode() == ReplicaMode::kFenced || gate_->replica().status().steps_back)
+      waiters_.WakeAll();
     UpdateHealth();
   });
 }

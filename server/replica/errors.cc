@@ -77,6 +77,8 @@ constexpr Row kTable[] = {
     {WireError::kUnhealthy, StatusCode::kUnavailable, "etcdserver: unhealthy cluster"},
     {WireError::kStateLost, StatusCode::kUnavailable,
      "datum: this member's state is lost and is being fetched from the leader; ask another member"},
+    {WireError::kDiskFull, StatusCode::kUnavailable,
+     "datum: the disk of this member is full; ask another member"},
     {WireError::kDowngradeVersionFormat, StatusCode::kInvalidArgument,
      "etcdserver: wrong downgrade target version format"},
     {WireError::kDowngradeTarget, StatusCode::kInvalidArgument,

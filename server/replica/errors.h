@@ -51,6 +51,7 @@ enum class WireError : uint8_t {
   kTransferTimeout,
   kUnhealthy,
   kStateLost,
+  kDiskFull,
   kDowngradeVersionFormat,
   kDowngradeTarget,
   kAnswerMemoryFull,
@@ -64,7 +65,7 @@ enum class WireError : uint8_t {
   kNoPasswordUser,
   kBadLimit,
 };
-inline constexpr int kWireErrorCount = 49;
+inline constexpr int kWireErrorCount = 50;
 
 absl::Status ErrorStatus(WireError error);
 

@@ -139,6 +139,19 @@ bool Gate::LeaderIsGone(const raft::NodeStatus& status) const {
          status.leader_lost_at + 3 * ElectionTimeout() <= clock_->Now() && !IsStandby();
 }
 
+bool Gate::LeaderIsLongGone() const {
+  // With its defaults, etcd ends such streams up to 5 s after the last heartbeat.
+  const base::Duration patience =
+      std::min<base::Duration>(12 * ElectionTimeout(), std::chrono::seconds(5));
+  const raft::NodeStatus status = replica_->status();
+  return LeaderIsGone(status) && status.leader_lost_at + patience <= clock_->Now();
+}
+
+bool Gate::IsCutOff() const {
+  const raft::NodeStatus status = replica_->status();
+  return status.steps_back || LeaderIsGone(status);
+}
+
 absl::Status Gate::CheckServed() const {
   RETURN_IF_ERROR(CheckInCharge());
   return CheckMember();
@@ -150,6 +163,7 @@ absl::Status Gate::CheckInCharge() const { return ErrorOfMode(replica_->mode());
 
 absl::Status Gate::CheckServed(const raft::NodeStatus& status, bool is_local) const {
   if (status.state_lost) return ErrorStatus(WireError::kStateLost);
+  if (status.steps_back) return ErrorStatus(WireError::kDiskFull);
   if (status.is_learner && !is_local && !options_.learner_serves)
     return ErrorStatus(WireError::kNotSupportedForLearner);
   return absl::OkStatus();
@@ -159,8 +173,8 @@ bool Gate::StateIsUnconfirmed() const {
   return options_.just_restored && replica_->status().applied_index <= raft::Index(1);
 }
 
-absl::Status Gate::Check(const rpc::Call& call, bool is_local) const {
-  const raft::NodeStatus status = replica_->status();
+absl::Status Gate::Check(const rpc::Call& call, const raft::NodeStatus& status,
+                         bool is_local) const {
   RETURN_IF_ERROR(CheckLeaderWanted(call, status));
   return CheckServed(status, is_local);
 }
@@ -172,7 +186,7 @@ base::TimePoint Gate::DeadlineOf(const rpc::Call& call) const {
 void Gate::Publish(const rpc::Call& call, const etcdserverpb::InternalRaftRequest& request,
                    rpc::UnaryDone done) const {
   absl::Status served = CheckInCharge();
-  if (served.ok()) served = Check(call, /*is_local=*/false);
+  if (served.ok()) served = Check(call, replica_->status(), /*is_local=*/false);
   if (!served.ok()) return done(served, "");
   if (const char* const why = why_refused_)
     return done(absl::UnavailableError(absl::StrCat("datum: ", why)), "");
@@ -285,12 +299,36 @@ void Gate::RefuseOrPublish(const rpc::Call& call, const etcdserverpb::InternalRa
 
 void Gate::Read(const rpc::Call& call, bool serializable,
                 std::function<void(absl::Status)> read) const {
-  const absl::Status served = Check(call, /*is_local=*/serializable);
+  const raft::NodeStatus status = replica_->status();
+  const absl::Status served = Check(call, status, /*is_local=*/serializable);
   if (!served.ok()) return read(served);
   const base::TimePoint deadline = DeadlineOf(call);
-  raft::ReadDone done = Reader(deadline, std::move(read));
-  if (serializable && !StateIsUnconfirmed()) return replica_->LocalRead(std::move(done));
-  replica_->ReadIndex(deadline, std::move(done));
+  if (!serializable || StateIsUnconfirmed())
+    return replica_->ReadIndex(deadline, Reader(deadline, std::move(read)));
+  if (status.is_behind) return ReadWhileLed(deadline, std::move(read));
+  replica_->LocalRead(Reader(deadline, std::move(read)));
+}
+
+void Gate::ReadWhileLed(base::TimePoint deadline, std::function<void(absl::Status)> read) const {
+  const raft::NodeStatus status = replica_->status();
+  if (LeaderIsGone(status) && !status.lacks_shown)
+    return replica_->LocalRead(Reader(deadline, std::move(read)));
+  // In several attempts, because the leader may go meanwhile.
+  const base::Duration attempt = (status.leader == raft::kNobody ? 1 : 3) * ElectionTimeout();
+  replica_->ReadIndex(std::min(deadline, clock_->Now() + attempt),
+                      [this, deadline, read = std::move(read)](raft::ReadOutcome outcome) {
+                        const bool is_late = outcome == raft::ReadOutcome::kTimedOut ||
+                                             outcome == raft::ReadOutcome::kNoLeader;
+                        if (is_late && clock_->Now() < deadline)
+                          return ReadWhileLed(deadline, read);
+                        Reader(deadline, read)(outcome);
+                      });
+}
+
+bool Gate::MayReadAtOnce(const rpc::Call& call) const {
+  const raft::NodeStatus status = replica_->status();
+  return !stopping_ && !status.is_behind && CheckLeaderWanted(call, status).ok() &&
+         !StateIsUnconfirmed();
 }
 
 void Gate::ReadAt(const rpc::Call& call, bool serializable, int64_t revision, const State& state,

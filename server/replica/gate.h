@@ -57,7 +57,7 @@ class Gate {
 
   // Calls `read` with OK when a linearizable read may use the state of this member, or with an
   // error. `read` runs on a thread that may wait for the disk. A `serializable` read runs at once,
-  // on the current state.
+  // unless this member is behind. Then it is a ReadWhileLed.
   void Read(const rpc::Call& call, bool serializable, std::function<void(absl::Status)> read) const;
   // Like Read, for the state at `revision`. If a serializable read asks for a revision that this
   // member has not applied yet, it first waits until this member has applied everything that was
@@ -65,6 +65,12 @@ class Gate {
   // member. Unlike Read, this refuses a linearizable read if the cluster is not in charge.
   void ReadAt(const rpc::Call& call, bool serializable, int64_t revision, const State& state,
               std::function<void(absl::Status)> read) const;
+
+  // Like a linearizable read while there is a leader. Without one, `read` may use the present
+  // state, unless clients have seen a newer one.
+  void ReadWhileLed(base::TimePoint deadline, std::function<void(absl::Status)> read) const;
+  // True if a serializable read need not wait, and would not be refused.
+  bool MayReadAtOnce(const rpc::Call& call) const;
 
   // From now on, pending and new requests end with the error that the server stops.
   void BeginStop() { stopping_ = true; }
@@ -77,7 +83,7 @@ class Gate {
   void FillHeader(etcdserverpb::ResponseHeader* header) const;
 
   // Returns an error if this member cannot serve writes and linearizable reads, because it is a
-  // learner that does not serve, has lost its state, or is not in charge.
+  // learner that does not serve, has lost its state, has a full disk, or is not in charge.
   absl::Status CheckServed() const;
 
   // The two parts of CheckServed.
@@ -93,6 +99,10 @@ class Gate {
   // True if there has been no leader for three election timeouts. An election takes less time, so
   // clients do not notice it.
   bool LeaderIsGone() const;
+  // The same for streams that are open. They outlast a longer gap, as in etcd.
+  bool LeaderIsLongGone() const;
+  // True if this member cannot learn the newest state, for lack of a leader or of disk space.
+  bool IsCutOff() const;
   // Grows with the distance between the members.
   base::Duration ElectionTimeout() const;
 
@@ -107,9 +117,8 @@ class Gate {
   Replica& replica() const { return *replica_; }
 
  private:
-  // CheckLeaderWanted and CheckMember, with one status of the node. `is_local`: the request needs
-  // no leader.
-  absl::Status Check(const rpc::Call& call, bool is_local) const;
+  // CheckLeaderWanted and CheckMember. `is_local`: the request needs no leader.
+  absl::Status Check(const rpc::Call& call, const raft::NodeStatus& status, bool is_local) const;
   absl::Status CheckLeaderWanted(const rpc::Call& call, const raft::NodeStatus& status) const;
   absl::Status CheckServed(const raft::NodeStatus& status, bool is_local) const;
   bool LeaderIsGone(const raft::NodeStatus& status) const;

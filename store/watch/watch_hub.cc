@@ -69,8 +69,7 @@ absl::Status WatchHub::Request(const std::shared_ptr<WatchStream>& stream, Watch
   Item item;
   item.kind = Item::Kind::kRequest;
   item.stream = stream;
-  item.request = std::make_unique<WatchRequest>(std::move(request));
-  item.held = std::move(held);
+  item.request = {std::make_unique<WatchRequest>(std::move(request)), std::move(held)};
   inbox_.Push(std::move(item));
   return absl::OkStatus();
 }
@@ -149,7 +148,11 @@ void WatchHub::Stop() {
 bool WatchHub::Turn(base::TimePoint now) {
   now_ = now;
   std::vector<ChangeBatch> batches;
+  // AwaitNewest may have ended at once.
+  bool had_requests = false;
   for (Item& item : inbox_.TakeNow()) {
+    had_requests |=
+        item.stream != nullptr && !item.stream->ended && item.kind != Item::Kind::kDrained;
     if (item.kind == Item::Kind::kChanges) {
       change_bytes_.fetch_sub(item.changes.bytes());
       batches.push_back(std::move(item.changes));
@@ -166,7 +169,7 @@ bool WatchHub::Turn(base::TimePoint now) {
   ListNext();
   behind_.store(catchup_.size(), std::memory_order_relaxed);
   unread_copies_.store(copied_bytes_, std::memory_order_relaxed);
-  return !catchup_.idle() || !listings_.empty();
+  return !catchup_.idle() || !listings_.empty() || had_requests;
 }
 
 WatchHub::Usage WatchHub::usage() const {
@@ -182,15 +185,16 @@ void WatchHub::Handle(Item* item) {
   switch (item->kind) {
     case Item::Kind::kChanges:
       break;
-    case Item::Kind::kRequest: {
-      const size_t bytes = item->request->ByteSizeLong() + kRequestOverhead;
-      stream->request_bytes.fetch_sub(bytes);
-      request_bytes_.fetch_sub(bytes);
-      if (stream->ended) break;
-      streams_.insert(item->stream);
-      Serve(stream, *item->request);
+    case Item::Kind::kRequest:
+      if (!stream->ended) streams_.insert(item->stream);
+      stream->waiting.push_back(std::move(item->request));
+      if (stream->awaited == 0) ServeWaiting(item->stream, 0, 0);
       break;
-    }
+    case Item::Kind::kNewest:
+      // With this code, the client watches on another member.
+      if (!item->why.ok()) End(stream, absl::UnavailableError(item->why.message()));
+      ServeWaiting(item->stream, std::exchange(stream->awaited, 0), item->revision);
+      break;
     case Item::Kind::kDrained:
       stream->drain_queued.store(false);
       Count(stream, 0);
@@ -294,10 +298,39 @@ void WatchHub::ListNext() {
   listings_waiting_.fetch_sub(1);
 }
 
-void WatchHub::Serve(WatchStream* stream, const WatchRequest& request) {
+void WatchHub::ServeWaiting(const std::shared_ptr<WatchStream>& stream, size_t covered,
+                            int64_t revision) {
+  const auto on_newest = [this, stream](const absl::StatusOr<int64_t>& newest) {
+    Item item;
+    item.kind = Item::Kind::kNewest;
+    item.stream = stream;
+    item.why = newest.status();
+    item.revision = newest.value_or(0);
+    inbox_.Push(std::move(item));
+  };
+  for (size_t served = 0; !stream->waiting.empty(); ++served) {
+    const WatchRequest& request = *stream->waiting.front().request;
+    // On a member that lags, "from now on" would otherwise begin in the client's past.
+    const bool begins_now = request.has_create_request() &&
+                            request.create_request().start_revision() == 0 &&
+                            !base::Planted("watch-begins-in-the-past");
+    if (begins_now && served >= covered && !stream->ended && stream->sink->AwaitNewest(on_newest)) {
+      stream->awaited = stream->waiting.size();
+      return;
+    }
+    const size_t bytes = request.ByteSizeLong() + kRequestOverhead;
+    stream->request_bytes.fetch_sub(bytes);
+    request_bytes_.fetch_sub(bytes);
+    if (!stream->ended)
+      Serve(stream.get(), request, begins_now && served < covered ? revision : INT64_MAX);
+    stream->waiting.pop_front();
+  }
+}
+
+void WatchHub::Serve(WatchStream* stream, const WatchRequest& request, int64_t revision_max) {
   switch (request.request_union_case()) {
     case WatchRequest::kCreateRequest:
-      return Create(stream, request.create_request());
+      return Create(stream, request.create_request(), revision_max);
     case WatchRequest::kCancelRequest:
       return Cancel(stream, request.cancel_request().watch_id(), "");
     case WatchRequest::kProgressRequest:
@@ -307,13 +340,13 @@ void WatchHub::Serve(WatchStream* stream, const WatchRequest& request) {
   }
 }
 
-
-void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request) {
+void WatchHub::Create(WatchStream* stream, const WatchCreateRequest& request,
+                      int64_t revision_max) {
   WatchResponse created;
   created.set_created(true);
   // The first watcher does not need the changes that were applied before it started.
-  const int64_t newest = reader_->revision();
-  if (watchers() == 0) live_revision_ = std::max(live_revision_, newest);
+  if (watchers() == 0) live_revision_ = std::max(live_revision_, reader_->revision());
+  const int64_t newest = std::min(reader_->revision(), revision_max);
   FillHeader(newest, created.mutable_header());
   std::string refusal = RefusalOfWatcher(*stream, request, watchers(), options_.watchers_max);
   const size_t bytes = MemoryOfWatcher(WatchedKey(request), request.range_end());

@@ -148,6 +148,7 @@ class WatchHub final : public ChangeObserver, private WatchFanout::Output {
     enum class Kind : uint8_t {
       kChanges,
       kRequest,
+      kNewest,
       kDrained,
       kClosed,
       kEndAll,
@@ -160,11 +161,10 @@ class WatchHub final : public ChangeObserver, private WatchFanout::Output {
     // the memory limit.
     ChangeBatch changes;
     std::shared_ptr<WatchStream> stream;
-    std::unique_ptr<etcdserverpb::WatchRequest> request;
-    std::shared_ptr<const void> held;
+    WaitingRequest request;
     absl::Status why;
     std::unique_ptr<Listing> listing;
-    // For kInstalled.
+    // For kInstalled and kNewest.
     int64_t revision = 0;
     bool went_back = false;
   };
@@ -182,8 +182,12 @@ class WatchHub final : public ChangeObserver, private WatchFanout::Output {
   void CatchUp();
   void ListNext();
 
-  void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request);
-  void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request);
+  // Serves the waiting requests in order, as far as the state is new enough for them. It is so for
+  // the first `covered`, whose watches begin after `revision` at the latest.
+  void ServeWaiting(const std::shared_ptr<WatchStream>& stream, size_t covered, int64_t revision);
+  void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request, int64_t revision_max);
+  void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request,
+              int64_t revision_max);
   // `reason` may be empty.
   void Cancel(WatchStream* stream, int64_t watch_id, const std::string& reason);
   // The client must read its keys again, and can then watch from `compact_revision` or later.

@@ -9,6 +9,8 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <memory>
 #include <set>
 #include <string>
@@ -18,7 +20,9 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/time.h"
+#include "proto/etcd/rpc.pb.h"
 #include "store/format/datum.h"
 #include "store/watch/event_memory.h"
 
@@ -54,6 +58,10 @@ class WatchSink {
   // Ends the stream at once. Queued responses may be lost. The client can watch again from the last
   // revision that it has received.
   virtual void End(absl::Status status) = 0;
+  // Calls `done`, on any thread, when the state has each write that was acknowledged before, also
+  // by other members. `done` gets a revision that none of these exceeds. Returns false instead if
+  // there is nothing to wait for.
+  virtual bool AwaitNewest(std::function<void(absl::StatusOr<int64_t>)> done) { return false; }
   // Returns the reason why the client may not watch these keys, as clients know it. Empty if it
   // may. `running`: a watch that was allowed before. It does not end when the client's token
   // expires.
@@ -108,6 +116,12 @@ struct Watcher {
 // Ordered, so that the order of responses is deterministic.
 using WatchersById = absl::btree_map<int64_t, std::unique_ptr<Watcher>>;
 
+struct WaitingRequest {
+  std::unique_ptr<etcdserverpb::WatchRequest> request;
+  // Stands for its memory.
+  std::shared_ptr<const void> held;
+};
+
 struct WatchStream {
   explicit WatchStream(std::shared_ptr<WatchSink> far_end) : sink(std::move(far_end)) {}
 
@@ -118,6 +132,11 @@ struct WatchStream {
   std::atomic<bool> drain_queued{false};
   // Rises each time the sink's queue becomes empty. Any thread.
   std::atomic<uint64_t> drains{1};
+
+  // The requests from the first one that waits for WatchSink::AwaitNewest. The pending call of that
+  // function covers the first `awaited` of them.
+  std::list<WaitingRequest> waiting;
+  size_t awaited = 0;
 
   WatchersById watchers;
   int64_t next_id = 0;

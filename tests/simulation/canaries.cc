@@ -56,6 +56,11 @@ constexpr Canary kCanaries[] = {
     {"any-answer-confirms", "E3", "an answer to an old heartbeat confirms a new read"},
     {"commit-from-read-index", "E5", "a follower commits entries up to the read index"},
     {"read-before-applied", "E7", "a member answers a read before it has applied the read index"},
+    {"start-forgets-shown", "-", "a member serves before it has applied its log again"},
+    {"watch-begins-in-the-past", "watch", "a new watch on a member that lags gets old events"},
+    {"full-disk-never-spared", "-", "one full disk raises the alarm"},
+    {"full-disk-always-spared", "-",
+     "a member with a full disk steps back although the quorum needs it"},
     {"disk-error-ignored", "F1", "a member continues after a failed write or sync"},
     {"ack-before-fsync", "F2", "a follower acknowledges entries before they are durable"},
     {"reply-overtakes-write", "F2",
@@ -117,11 +122,13 @@ constexpr Canary kCanaries[] = {
 
 // The bugs that are found within a few seeds. A test searches for them at every change.
 constexpr const char* kQuick[] = {
-    "meta-not-synced",         "ack-before-fsync",     "one-voter-not-asked",
-    "read-before-applied",     "forward-taken-twice",  "idle-digests-not-compared",
-    "late-read-index-dropped", "lease-ages-in-outage", "lease-gets-no-grace",
-    "lease-renewed-by-outage", "lease-graces-add-up",  "slow-hand-over-to-any-disk",
-    "slow-votes-time-out",     "slow-timers-fixed",    "txn-not-checked"};
+    "meta-not-synced",         "ack-before-fsync",         "one-voter-not-asked",
+    "read-before-applied",     "forward-taken-twice",      "idle-digests-not-compared",
+    "late-read-index-dropped", "lease-ages-in-outage",     "lease-gets-no-grace",
+    "lease-renewed-by-outage", "lease-graces-add-up",      "slow-hand-over-to-any-disk",
+    "slow-votes-time-out",     "slow-timers-fixed",        "txn-not-checked",
+    "start-forgets-shown",     "watch-begins-in-the-past", "full-disk-never-spared",
+    "full-disk-always-spared"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;
@@ -140,6 +147,7 @@ Found Find(const Canary& canary, const RunnerOptions& options) {
   some.seeds = kStep;
   some.verbose = false;
   some.leases = std::string(canary.name).starts_with("lease-");
+  some.full_disk = std::string(canary.name).starts_with("full-disk-");
   some.slow = std::string(canary.name).starts_with("slow-") ||
               std::string(canary.name) == "late-read-index-dropped";
   const uint64_t end = options.first_seed + options.seeds;

@@ -99,7 +99,10 @@ void FaultInjector::DoToNode(const Fault& fault, SimNode* node) {
       return node->RefuseOne(random.Chance(0.3) ? base::DiskOperation::kWrite
                                                 : base::DiskOperation::kSync);
     case FaultKind::kFullDisk:
-      node->FillDisk(random.Below(64 << 10));
+      // The server may notice it in time.
+      if (random.Chance(0.5)) node->FillDisk(random.Below(64 << 10));
+      if (random.Chance(0.7))
+        node->ReportRoom(random.Chance(0.7) ? raft::DiskRoom::kFull : raft::DiskRoom::kLow);
       return world_->After(fault.length, [node] { node->EmptyDisk(); });
     case FaultKind::kRotLog:
       return RotLog(fault, node);

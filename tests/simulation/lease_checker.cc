@@ -21,8 +21,9 @@ constexpr base::Duration kGraceMax = seconds(5);
 constexpr base::Duration kEarlyMax = milliseconds(150);
 // A new leader first collects the renewals.
 constexpr base::Duration kSettling = milliseconds(400);
-// For what members lose in restarts, and for the commit of the expiry.
-constexpr base::Duration kLateMax = seconds(4);
+// For what members lose in restarts, and for the commit of the expiry. Also for the absences of
+// former leaders, which may count as outages (adr/0007). A run has up to 15 of these.
+constexpr base::Duration kLateMax = seconds(7);
 
 }  // namespace
 

@@ -129,6 +129,7 @@ Failure RunSeeds(const RunnerOptions& options, Totals* totals) {
         run.length = options.length;
         run.elections = options.elections;
         run.leases = options.leases;
+        run.full_disk = options.full_disk;
         run.slow = options.slow;
         const Report report = ReportOf(run);
         PCHECK(write(reports, &report, sizeof report) == sizeof report);

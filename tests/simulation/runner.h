@@ -37,6 +37,7 @@ struct RunnerOptions {
   base::Duration length = std::chrono::seconds(60);
   bool elections = false;
   bool leases = false;
+  bool full_disk = false;
   bool slow = false;
   // Also prints the output of the product's own checks to standard error.
   bool verbose = true;

@@ -93,6 +93,8 @@ void SimLeases::FollowState(Member* member) {
     member->boot->book.AwaitFile();
     member->boot->remembered_to = filed.applied;
     member->boot->leases = leases;
+    // The start may have applied grants that no turn has seen.
+    for (const auto& [lease, ttl] : leases) checker_.OnGranted(lease, seconds(ttl));
   }
   Boot& boot = *member->boot;
   for (const auto& [lease, ttl] : leases) {

@@ -63,6 +63,7 @@ class SimMachine final : public raft::StateMachine {
   void set_on_configuration(std::function<void(const store::Membership&)> on_configuration) {
     on_configuration_ = std::move(on_configuration);
   }
+  void set_read(SimWatchers::ReadIndex read) { station_.set_read(std::move(read)); }
   // See raft::LogBarrier.
   bool MayFlush() const { return disk_->Holds(applied()); }
   void set_flush_chance(double chance) { flush_chance_ = chance; }

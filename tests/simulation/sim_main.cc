@@ -28,6 +28,7 @@ DEFINE_uint64(jobs, 2, "processes that run at the same time");
 DEFINE_bool(twice, false, "run each seed twice, in two processes, and compare the traces");
 DEFINE_string(only, "", "with --seed: run only the faults with these numbers, like 3,17");
 DEFINE_bool(elections, false, "only kill leaders, and check how soon there is a new one");
+DEFINE_bool(full_disk, false, "only fill one disk, and check that writes go on");
 DEFINE_bool(leases, false, "only cause outages, and check when leases end");
 DEFINE_bool(slow, false, "keep disks and links slow, and check that writes go on");
 DEFINE_bool(shrink, false, "with --seed: find a small set of faults that still fails");
@@ -44,6 +45,7 @@ RunOptions OptionsOf(uint64_t seed) {
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
   options.leases = FLAGS_leases;
+  options.full_disk = FLAGS_full_disk;
   options.slow = FLAGS_slow;
   if (FLAGS_only.empty()) return options;
   const std::vector<Fault> all = FaultsOf(options);
@@ -65,6 +67,7 @@ RunnerOptions Seeds() {
   options.length = std::chrono::seconds(FLAGS_seconds);
   options.elections = FLAGS_elections;
   options.leases = FLAGS_leases;
+  options.full_disk = FLAGS_full_disk;
   options.slow = FLAGS_slow;
   return options;
 }

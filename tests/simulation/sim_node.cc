@@ -178,6 +178,7 @@ void SimNode::Wipe() {
   files_.set_sectors_atomic(true);
   states_.clear();
   durable_ = DurableLog();
+  shown_ = mark_.position = mark_.written = {};
   damaged_ = false;
   stray_ = Stray();
   if (base::Planted("wiped-member-is-its-old-self")) return;
@@ -195,6 +196,7 @@ void SimNode::Start() {
   } catch (const ProcessEnded& ended) {
     return EndProcess("ends at its start: " + ended.why, false);
   }
+  if (room_ != raft::DiskRoom::kEnough) Report(raft::DiskChecked{room_});
   PlanRaft();
 }
 
@@ -209,6 +211,12 @@ std::unique_ptr<SimNode::Running> SimNode::Load() {
   boot_ = raft::Boot(start.boot_count);
   around_.checker->OnStart(id_, start.hard_state);
   BuildParts(running.get(), std::move(start));
+  const raft::NodeStatus status = running->driver->status();
+  if (!status.state_lost && !status.lacks_shown && running->machine->applied() < shown_) {
+    around_.checker->Fail("a member never goes back in time: " + name() + " serves entry " +
+                          std::to_string(status.applied_index.value()) + " after entry " +
+                          std::to_string(shown_.index.value()));
+  }
   return running;
 }
 
@@ -228,8 +236,9 @@ void SimNode::BuildParts(Running* running, raft::NodeStart start) {
   running->log_writer = std::make_unique<raft::LogWriter>(
       running->observed_log.get(), running->observed_promises.get(), running->held_sender.get(),
       running->held_reports.get());
-  running->applier = std::make_unique<raft::Applier>(
-      id_, running->machine.get(), &running->publishes, &running->answers, running->inbox.get());
+  running->applier =
+      std::make_unique<raft::Applier>(id_, running->machine.get(), &running->publishes,
+                                      &running->answers, running->inbox.get(), &mark_);
   running->driver = std::make_unique<raft::Driver>(
       options, std::move(start),
       raft::Driver::Parts{running->inbox.get(), running->sender.get(), running->observed_log.get(),
@@ -289,6 +298,7 @@ void SimNode::LosePower(bool during_next_write) {
   }
   power_lasts_ = base::Duration{};
   files_.LosePower(world_->random());
+  shown_ = mark_.position = mark_.written;
   running_ = nullptr;
   for (auto& [number, disk] : states_) disk->Crash();
   ++generation_;
@@ -539,6 +549,8 @@ void SimNode::EndLogTurn() {
 
 void SimNode::ApplyTurn() {
   if (!running_->applier->RunOnce()) return;
+  if (!running_->machine->lost()) shown_ = std::max(shown_, running_->machine->applied());
+  if (mark_.position.index.value() % 16 == 0) mark_.written = mark_.position;
   if (const auto flushed = running_->machine->DoBackgroundWork(world_->now())) {
     Report(raft::StateFlushed{*flushed, /*log_is_long=*/flushed->value() % 8 == 0});
   }

@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -114,6 +115,8 @@ class SimNode {
   // Only `bytes_left` more bytes can be written, until EmptyDisk.
   void FillDisk(uint64_t bytes_left);
   void EmptyDisk();
+  // What the server's look at the free space finds, until EmptyDisk.
+  void ReportRoom(raft::DiskRoom room);
   // Flips bits in the log. Requires: the process does not run.
   void RotLog(base::Random* random);
   void RotPromises(base::Random* random);
@@ -162,6 +165,12 @@ class SimNode {
   class NetworkPort;
   class HeldPort;
   class SnapshotPort;
+  struct Mark final : raft::ShownMark {
+    void Raise(raft::LogPosition to) override { position = std::max(position, to); }
+    raft::LogPosition position;
+    // What a power loss leaves.
+    raft::LogPosition written;
+  };
   // The objects that exist only while the process runs.
   struct Running {
     std::unique_ptr<store::Promises> promises;
@@ -250,6 +259,10 @@ class SimNode {
   std::map<uint64_t, std::string> staged_;
   uint64_t last_staged_ = 0;
   DurableLog durable_;
+  Mark mark_;
+  // The newest state that clients could read here since the last power loss.
+  raft::LogPosition shown_;
+  raft::DiskRoom room_ = raft::DiskRoom::kEnough;
   base::TimePoint stalled_until_ = base::TimePoint::min();
   // The number of the damaged copy of the promises.
   std::optional<uint64_t> rotted_promises_;

@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "tests/simulation/sim_node.h"
 
@@ -22,7 +23,14 @@ void SimNode::FillDisk(uint64_t bytes_left) {
   files_.set_quota_bytes(files_.used_bytes() + bytes_left);
 }
 
-void SimNode::EmptyDisk() { files_.set_quota_bytes(std::numeric_limits<uint64_t>::max()); }
+void SimNode::EmptyDisk() {
+  files_.set_quota_bytes(std::numeric_limits<uint64_t>::max());
+  ReportRoom(raft::DiskRoom::kEnough);
+}
+
+void SimNode::ReportRoom(raft::DiskRoom room) {
+  if (std::exchange(room_, room) != room) Report(raft::DiskChecked{room});
+}
 
 void SimNode::RotLog(base::Random* random) {
   const auto flips = files_.FlipBits(kLogDirectory, random->Chance(0.5) ? 0.01 : 0.2, random);

@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "glog/logging.h"
+#include "raft/node/replay.h"
 #include "store/log/file_meta.h"
 #include "store/log/twin_meta.h"
 #include "tests/simulation/sim_node.h"
@@ -94,6 +95,8 @@ raft::NodeStart SimNode::StartMember(Running* running) {
     around_.checker->Fail("a state is lost without damage");
   }
   WatchState(running, std::move(started->machine));
+  started->node.shown = mark_.position;
+  raft::ReplayShown(running->machine.get(), &started->node);
   return std::move(started->node);
 }
 
@@ -120,6 +123,11 @@ void SimNode::WatchState(Running* running, std::unique_ptr<store::KvMachine> mac
   }
   if (stray_.since != raft::Index{}) running->machine->DistrustForWatchers();
   running->machine->set_flush_chance(settings_.flush_chance);
+  running->machine->set_read([this](std::function<void(bool)> done) {
+    Read(2 * settings_.election_timeout, [done = std::move(done)](raft::ReadOutcome outcome) {
+      done(outcome == raft::ReadOutcome::kReady);
+    });
+  });
 }
 
 absl::StatusOr<std::unique_ptr<store::Engine>> SimNode::TakeStaged(uint64_t staged) {

@@ -41,7 +41,13 @@ class SimWatchers::Sink final : public store::WatchSink {
     return bytes;
   }
   void End(absl::Status) override { ended = true; }
+  bool AwaitNewest(std::function<void(absl::StatusOr<int64_t>)> done) override {
+    if (!read) return false;
+    read([done](bool ready) { ready ? done(INT64_MAX) : done(absl::UnavailableError("")); });
+    return true;
+  }
 
+  ReadIndex read;
   std::deque<std::string> waiting;
   size_t bytes = 0;
   bool ended = false;
@@ -169,9 +175,13 @@ void SimWatchers::Sit(Client* client, Station* station) {
       client->request.set_start_revision(client->checker->resume_from());
     left_.push_back(std::move(client->checker));
   }
+  if (random_.Chance(0.2)) client->request.clear_start_revision();
+  const bool begins_now = client->request.start_revision() == 0 && station->read_;
+  client->floor = begins_now && !recorded_.empty() ? recorded_.rbegin()->first : 0;
   client->checker = std::make_unique<watch_check::WatchChecker>(client->request);
   client->at = station;
   client->sink = std::make_shared<Sink>();
+  client->sink->read = station->read_;
   client->stream = station->hub_.Open(client->sink);
   etcdserverpb::WatchRequest request;
   *request.mutable_create_request() = client->request;
@@ -193,6 +203,10 @@ void SimWatchers::Read(Client* client, size_t responses_max) {
     client->sink->bytes -= bytes.size();
     etcdserverpb::WatchResponse response;
     if (!response.ParseFromString(bytes)) checker_->Fail("a watch response that cannot be read");
+    if (response.created() && response.header().revision() < client->floor) {
+      checker_->Fail("watch: it begins after " + std::to_string(response.header().revision()) +
+                     ", but " + std::to_string(client->floor) + " was shown before");
+    }
     if (const auto wrong = client->checker->OnResponse(response, client->at->compacted_)) {
       checker_->Fail("watch: " + *wrong);
     }
@@ -212,8 +226,11 @@ void SimWatchers::Finish(base::TimePoint now) {
   if (best == stations_.end() || !(*best)->trusted()) return;
   Station* const station = *best;
   const int64_t revision = station->revision();
+  // Time stands still now.
+  station->read_ = nullptr;
   for (Client& client : clients_) {
-    if (client.at != nullptr && client.at != station) Leave(&client);
+    if (client.at != nullptr && (client.at != station || !client.checker->created()))
+      Leave(&client);
     // A compaction may cancel the watch again.
     for (int tries = 0; tries < 3 && checker_->violation().empty(); ++tries) {
       if (client.at == nullptr) Sit(&client, station);

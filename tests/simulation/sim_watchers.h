@@ -5,13 +5,14 @@
 //
 // They watch on any running member, and read at random times. If that member crashes, loses its
 // state or is found to differ, they continue on another one after the last event that they have
-// got. All events that they get are compared with what the members have applied (tests/watch). They
-// have their own random numbers, so they do not change the rest of a run.
+// got. All events that they get are compared with what the members have applied (tests/watch). A
+// watch without a revision must begin after each change that any member has shown.
 
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,6 +31,9 @@ class SimWatchers {
  public:
   SimWatchers(uint64_t seed, Checker* checker);
 
+  // Calls its argument with true when a read is linearizable.
+  using ReadIndex = std::function<void(std::function<void(bool)>)>;
+
   // The hub of one member, while its process runs.
   class Station final : public store::ChangeObserver {
    public:
@@ -40,6 +44,7 @@ class SimWatchers {
     void OnChanges(store::ChangeBatch batch) override;
     void OnInstall(int64_t revision_before, int64_t revision) override;
 
+    void set_read(ReadIndex read) { read_ = std::move(read); }
     // The state of the member is lost or wrong, so clients must leave.
     void Distrust();
     // Does the work of the watch thread and of the clients on this member.
@@ -56,6 +61,7 @@ class SimWatchers {
     SimWatchers* const all_;
     store::KvMachine* const machine_;
     store::WatchHub hub_;
+    ReadIndex read_;
     bool trusted_ = true;
     // The highest compact revision that the hub has had.
     int64_t compacted_ = 0;
@@ -73,6 +79,8 @@ class SimWatchers {
     Station* at = nullptr;
     std::shared_ptr<Sink> sink;
     std::shared_ptr<store::WatchStream> stream;
+    // The watch must not begin before this revision.
+    int64_t floor = 0;
   };
 
   etcdserverpb::WatchCreateRequest SomeRequest();

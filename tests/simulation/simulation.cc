@@ -13,6 +13,7 @@
 #include "tests/simulation/clients.h"
 #include "tests/simulation/conditions.h"
 #include "tests/simulation/fault_injector.h"
+#include "tests/simulation/full_disk.h"
 #include "tests/simulation/history_checker.h"
 #include "tests/simulation/network.h"
 #include "tests/simulation/sim_leases.h"
@@ -40,6 +41,10 @@ size_t MembersOf(uint64_t seed) {
 // In these runs the members are far apart. A round trip takes four heartbeat intervals.
 bool HasSlowLinks(uint64_t seed) { return seed % 11 == 1; }
 constexpr base::Duration kSlowLatency = milliseconds(200);
+
+bool HasFewFaults(const RunOptions& options) {
+  return options.elections || options.leases || options.slow || options.full_disk;
+}
 
 NetworkSettings DrawNetwork(base::Random* random) {
   NetworkSettings settings;
@@ -182,12 +187,11 @@ Simulation::Simulation(const RunOptions& options)
   base::Random* random = world_.random();
   NetworkSettings links = DrawNetwork(random);
   if (HasSlowLinks(options.seed)) links.latency = kSlowLatency;
-  network_ = std::make_unique<Network>(
-      &world_, &timeline_, hosts,
-      options.elections || options.leases || options.slow ? NetworkSettings() : links,
-      [this](size_t to, const Packet& packet, bool flipped) {
-        nodes_[to - 1]->Receive(packet, flipped);
-      });
+  network_ = std::make_unique<Network>(&world_, &timeline_, hosts,
+                                       HasFewFaults(options) ? NetworkSettings() : links,
+                                       [this](size_t to, const Packet& packet, bool flipped) {
+                                         nodes_[to - 1]->Receive(packet, flipped);
+                                       });
   road_ = std::make_unique<SnapshotRoad>(
       &world_, DrawRoad(random), [this](raft::NodeId id) { return FindNode(id); },
       [this](const SimNode& from, const SimNode& to) {
@@ -212,7 +216,7 @@ void Simulation::BuildNodes(size_t members, size_t hosts) {
   // The defaults of the server.
   if (options_.slow)
     common = {common.founders, common.bootstrap_command, milliseconds(50), milliseconds(400)};
-  if (options_.elections || options_.leases || options_.slow) common.stall_chance = 0;
+  if (HasFewFaults(options_)) common.stall_chance = 0;
   if (HasSlowLinks(options_.seed)) {
     // With one entry for each round trip, no member could catch up before the run ends.
     common.append_bytes_max = SimNode::Settings().append_bytes_max;
@@ -385,6 +389,9 @@ RunResult Simulation::Run() {
     nodes_[host - 1]->Found(raft::NodeId(host));
   }
   if (options_.slow) RunSlowly();
+  // The full member may need a snapshot, which must not take the whole run.
+  if (options_.full_disk) road_->Heal();
+  if (options_.full_disk && members_ >= 3) FillOneDisk(&world_, &checker_, &nodes_, members_);
   for (size_t i = 1; i <= LearnersOf(options_.seed) && !options_.slow; ++i)
     operator_->AddLearner(members_ + i);
   operator_->Start();
@@ -432,7 +439,7 @@ RunResult Simulation::Run() {
 
 std::vector<Fault> FaultsOf(const RunOptions& options) {
   const base::Duration end = options.length - kHealing;
-  if (options.slow) return {};
+  if (options.slow || options.full_disk) return {};
   if (options.leases) return DrawOutages(options.seed, end);
   if (options.elections) {
     // Smaller clusters have no quorum without their leader.

@@ -28,6 +28,8 @@ struct RunOptions {
   bool leases = false;
   // Disks and links stay slow (conditions.h), and decide the length of the run.
   bool slow = false;
+  // The only faults are one full disk, and later the end of a minority (full_disk.h).
+  bool full_disk = false;
   base::Duration length = std::chrono::seconds(60);
   // Replaces the faults that the seed draws.
   std::optional<std::vector<Fault>> faults;

@@ -49,41 +49,35 @@ func (d *damaged) leader() *launcher.Member {
 	return leader
 }
 
-// The leader's disk becomes full. Then leadership is transferred, and the NOSPACE alarm is raised.
-// Puts are refused, but reads and deletes still work. When there is space again, the cluster
-// recovers by itself.
+// The leader's disk becomes full. That member steps back, and no put fails. When a second disk is
+// full too, puts are refused, but reads and deletes still work. With space, all recovers by itself.
 func TestAFullDisk(t *testing.T) {
 	d, rig := onDisks(t)
 	d.put(100)
-	leader := d.leader()
-	number := slices.Index(d.Members, leader)
-	must.Succeed(d.t, rig.disks[number].Fill(0))
+	first := d.leader()
+	disk := func(member *launcher.Member) *Disk { return rig.disks[slices.Index(d.Members, member)] }
+	must.Succeed(d.t, disk(first).Fill(0))
+	d.said(first, `member steps back`)
 	client, err := launcher.Connect(d.Endpoints()...)
 	must.Succeed(d.t, err)
 	defer client.Close()
-
 	ctx := within(t, wholeWithin)
+	for range 100 {
+		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "taken", "while one disk is full"))
+	}
+	if status := must.Return[*clientv3.StatusResponse](t)(client.Status(ctx, first.Endpoint())); !strings.Contains(fmt.Sprint(status.Errors), "disk") {
+		t.Errorf("the status of the full member: %v", status)
+	}
+
+	second := d.leader()
+	must.Succeed(d.t, disk(second).Fill(0))
 	must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
-		_, err := client.Put(ctx, "refused", "while the disk is full")
-		if err == nil {
-			return fmt.Errorf("puts are still accepted")
-		}
-		if strings.Contains(err.Error(), "mvcc: database space exceeded") {
+		_, err := client.Put(ctx, "refused", "while two disks are full")
+		if errors.Is(err, rpctypes.ErrNoSpace) {
 			return nil
 		}
-		return err
+		return fmt.Errorf("a put: %v", err)
 	}))
-	if !leader.Running() {
-		t.Fatal("the member with the full disk has ended")
-	}
-	alarms, err := client.AlarmList(ctx)
-	must.Succeed(d.t, err)
-	if len(alarms.Alarms) == 0 {
-		t.Error("no alarm was raised")
-	}
-	if d.leader() == leader {
-		t.Error("the member with the full disk still leads")
-	}
 	if _, err := client.Get(ctx, "key000000"); err != nil {
 		t.Errorf("a read is refused: %v", err)
 	}
@@ -91,14 +85,13 @@ func TestAFullDisk(t *testing.T) {
 		t.Errorf("a delete is refused: %v", err)
 	}
 	delete(d.promised, "key000000")
-	d.said(leader, `disk (nearly )?full .*`)
 
-	must.Succeed(d.t, rig.disks[number].Empty())
-	must.Succeed(d.t, untilDone(ctx, func(ctx context.Context) error {
-		_, err := client.Put(ctx, "taken", "there is space again")
-		return err
-	}))
+	must.Succeed(d.t, disk(second).Empty())
+	must.Succeed(d.t, disk(first).Empty())
 	must.Succeed(d.t, waitNoAlarm(ctx, rig))
+	if !first.Running() || !second.Running() {
+		t.Fatal("a member with a full disk has ended")
+	}
 	d.put(20)
 	d.whole()
 }
@@ -129,7 +122,9 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	}
 	_, err = client.Compact(ctx, revision, clientv3.WithCompactPhysical())
 	must.Succeed(d.t, err)
-	must.Succeed(d.t, rig.disks[0].Fill(20<<20))
+	for _, disk := range rig.disks[:len(d.Members)] {
+		must.Succeed(d.t, disk.Fill(20<<20))
+	}
 	if _, err := client.Delete(ctx, "small/", clientv3.WithPrefix()); err == nil ||
 		!strings.Contains(err.Error(), "delete a smaller range") {
 		t.Fatalf("a delete that does not fit: %v", err)
@@ -158,11 +153,13 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	}
 }
 
-// A member with a full disk restarts. It still knows that it has raised the alarm, and clears the
-// alarm when there is space again.
+// The quorum needs a member with a full disk, which raises the alarm and then restarts. It still
+// knows that the alarm is its own, and clears the alarm when there is space again.
 func TestAFullDiskAcrossARestart(t *testing.T) {
 	d, rig := onDisks(t)
 	d.put(50)
+	absent := d.follower()
+	must.Succeed(d.t, absent.Stop())
 	member := d.follower()
 	number := slices.Index(d.Members, member)
 	must.Succeed(d.t, rig.disks[number].Fill(0))
@@ -181,6 +178,7 @@ func TestAFullDiskAcrossARestart(t *testing.T) {
 	must.Succeed(d.t, member.Kill9())
 	must.Succeed(d.t, rig.disks[number].Empty())
 	must.Succeed(d.t, member.Restart())
+	must.Succeed(d.t, absent.Restart())
 	must.Succeed(d.t, waitNoAlarm(ctx, rig))
 	d.put(20)
 	d.whole()

@@ -13,9 +13,10 @@ constexpr NodeId kSelf(1);
 class ApplierTest : public testing::Test {
  protected:
   void AddPublish(uint64_t id, uint64_t term) {
-    publishes_.Add(PublishId(id), Term(term), Seconds(100), [this, id](PublishOutcome outcome) {
-      ended_.push_back({id, outcome.kind, outcome.result.response});
-    });
+    publishes_.Add(PublishId(id), Term(term),
+                   {"", Seconds(100), [this, id](PublishOutcome outcome) {
+                      ended_.push_back({id, outcome.kind, outcome.result.response});
+                    }});
   }
   void RunAnswers() {
     while (answers_.RunSome()) continue;

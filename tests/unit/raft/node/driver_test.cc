@@ -229,6 +229,17 @@ TEST(Driver, AWriteThatWaitedForALeaderPastItsDeadlineIsNotAppended) {
   EXPECT_TRUE(cluster.at(leader).machine.commands().empty());
 }
 
+TEST(Driver, AForwardedPublishThatWasLostGoesToTheNextLeader) {
+  VirtualCluster cluster(3);
+  const NodeId old_leader = cluster.AwaitLeader();
+  cluster.CutOff(old_leader);
+  const PublishEnding forwarded = PublishOn(&cluster, Other(old_leader), "forwarded");
+  cluster.Run(seconds(5));
+  ExpectEnd(forwarded, Kind::kApplied);
+  EXPECT_EQ(cluster.at(Other(old_leader)).machine.commands(),
+            std::vector<std::string>{"forwarded"});
+}
+
 TEST(Driver, APublishThatWasLostWithItsLeaderIsDropped) {
   VirtualCluster cluster(3);
   const NodeId old_leader = cluster.AwaitLeader();

@@ -11,13 +11,14 @@ namespace {
 class PublishTableTest : public testing::Test {
  protected:
   void Add(uint64_t id, uint64_t term, int64_t deadline) {
-    table_.Add(PublishId(id), Term(term), Seconds(deadline),
-               [this, id](const PublishOutcome&) { ended_.push_back(id); });
+    table_.Add(
+        PublishId(id), Term(term),
+        {"", Seconds(deadline), [this, id](const PublishOutcome&) { ended_.push_back(id); }});
   }
-  // Calls all of `dones`. Returns the sorted ids of their publishes.
-  std::vector<uint64_t> End(const std::vector<PublishDone>& dones) {
+  // Calls their callbacks. Returns the sorted ids of the publishes.
+  std::vector<uint64_t> End(const std::vector<WaitingPublish>& publishes) {
     ended_.clear();
-    for (const PublishDone& done : dones) done({});
+    for (const WaitingPublish& publish : publishes) publish.done({});
     std::sort(ended_.begin(), ended_.end());
     return ended_;
   }
@@ -33,8 +34,8 @@ TEST_F(PublishTableTest, EachPublishIsTakenOnce) {
   EXPECT_TRUE(table_.Contains(PublishId(1)));
   EXPECT_EQ(End({table_.Take(PublishId(1))}), Ids{1});
   EXPECT_FALSE(table_.Contains(PublishId(1)));
-  EXPECT_EQ(table_.Take(PublishId(1)), nullptr);
-  EXPECT_EQ(table_.Take(PublishId(2)), nullptr);
+  EXPECT_EQ(table_.Take(PublishId(1)).done, nullptr);
+  EXPECT_EQ(table_.Take(PublishId(2)).done, nullptr);
 }
 
 TEST_F(PublishTableTest, ALaterTermDropsOnlyPublishesOfOlderTerms) {

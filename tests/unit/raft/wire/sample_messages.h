@@ -46,6 +46,8 @@ inline std::vector<Envelope> SampleMessages() {
                 {Term(6), Index(44)},
                 Boot(8)},
       HeartbeatReply{ReadRound(12), {Index(2048), 7}, true},
+      Heartbeat{.spares_receiver = true},
+      HeartbeatReply{.room = DiskRoom::kFull},
       PublishForward{{{PublishId(1), binary},
                       {PublishId(2), "", EntryKind::kConfiguration, Index(6),
                        base::TimePoint(std::chrono::seconds(9))}}},

@@ -63,7 +63,7 @@ TEST_F(WatchServiceTest, AWatchContinuesAfterAHalfClose) {
 }
 
 TEST_F(WatchServiceTest, AWatchOpensDuringAnElectionAndEndsWithoutALeader) {
-  const base::Duration bound = 3 * gate_.options().election_timeout;
+  const base::Duration bound = std::chrono::seconds(5);
   replica_.node.leader = raft::kNobody;
   replica_.node.leader_lost_at = clock_.now;
   const auto stream = std::make_shared<LoneStream>();

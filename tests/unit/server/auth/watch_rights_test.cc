@@ -106,10 +106,11 @@ TEST_F(WatchRightsTest, AWatchOutlivesItsToken) {
   root_ = root;
   Put("k");
   EXPECT_EQ(Last().events_size(), 1);
-  // A new watch needs a valid token.
+  // So does its stream, with the user's rights.
   Watch("k", "m");
-  EXPECT_EQ(Last().cancel_reason(),
-            "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token");
+  EXPECT_TRUE(Last().created() && !Last().canceled());
+  Watch("a", "z");
+  EXPECT_EQ(Last().cancel_reason(), denied_);
 }
 
 }  // namespace

@@ -10,34 +10,37 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kMiB = 1 << 20;
 constexpr uint64_t kSelf = 22;
 
 class NoSpaceAlarmTest : public testing::Test {
  protected:
   NoSpaceAlarmTest()
-      : directory_(testing::TempDir() + "/no_space_alarm"),
-        state_(replica_.machine()),
-        quota_(&state_, 1'000) {
+      : directory_(testing::TempDir() + "/no_space_alarm"), state_(replica_.machine()) {
     Found({kSelf, 33});
     std::filesystem::remove_all(directory_);
     std::filesystem::create_directories(directory_);
-    alarm_ = std::make_unique<NoSpaceAlarm>(
-        NoSpaceAlarmOptions{kSelf, std::chrono::seconds(5)},
-        SpaceWatch({.directory = directory_, .min_free_bytes = 100 * kMiB, .reserve_bytes = kMiB},
-                   [this] {
-                     return DiskSpace{free_mebibytes_ * kMiB, 10'000 * kMiB};
-                   }),
-        &replica_, &state_, &quota_);
+    Restart();
   }
 
-  // The member looks at a disk with this free space, `seconds` later. Returns whether the alarm is
-  // raised then.
-  bool RaisedWith(uint64_t free_mebibytes, int seconds = 0) {
-    free_mebibytes_ = free_mebibytes;
+  void Restart() {
+    quota_ = std::make_unique<Quota>(&state_, 1'000);
+    alarm_ = std::make_unique<NoSpaceAlarm>(
+        NoSpaceAlarmOptions{.member_id = kSelf,
+                            .request_timeout = std::chrono::seconds(5),
+                            .own_path = directory_ + "/own-alarm",
+                            .is_connected = [this](uint64_t) { return is_connected_; }},
+        &replica_, &state_, quota_.get());
+    RaisedAfter(0);
+  }
+  bool RaisedAfter(int seconds) {
     clock_.now += std::chrono::seconds(seconds);
     alarm_->Update(clock_.now);
     return state_.no_space();
+  }
+  void ExceedQuota() {
+    Put("a", 900);
+    ASSERT_FALSE(quota_->Admits(900));
+    Raise(kSelf);
   }
   void Found(std::vector<uint64_t> ids) {
     std::vector<Member> founders;
@@ -72,6 +75,7 @@ class NoSpaceAlarmTest : public testing::Test {
     request.mutable_delete_range()->set_key(std::string(1, '\0'));
     request.mutable_delete_range()->set_range_end(std::string(1, '\0'));
     Publish(request);
+    request.Clear();
     request.mutable_compaction()->set_revision(state_.revision());
     Publish(request);
   }
@@ -81,66 +85,71 @@ class NoSpaceAlarmTest : public testing::Test {
   }
 
   const std::string directory_;
-  uint64_t free_mebibytes_ = 5'000;
+  bool is_connected_ = true;
   LoneClock clock_;
   LoneReplica replica_;
   MachineState state_;
-  Quota quota_;
+  std::unique_ptr<Quota> quota_;
   std::unique_ptr<NoSpaceAlarm> alarm_;
 };
 
-TEST_F(NoSpaceAlarmTest, IsRaisedWhileTheDiskIsNearlyFullAndLeadershipIsTransferred) {
-  EXPECT_FALSE(RaisedWith(5'000));
-  replica_.node.leader = raft::NodeId(33);
-  EXPECT_TRUE(RaisedWith(50));
-  EXPECT_EQ(replica_.hand_overs, 0);
-  replica_.node.leader = replica_.node.self;
-  EXPECT_TRUE(RaisedWith(50));
-  EXPECT_EQ(replica_.hand_overs, 1);
+TEST_F(NoSpaceAlarmTest, IsRaisedOnlyWhileTheQuorumLacksRoom) {
+  replica_.node.room = raft::DiskRoom::kFull;
+  EXPECT_FALSE(RaisedAfter(1));
+  replica_.node.quorum_lacks_room = true;
+  EXPECT_TRUE(RaisedAfter(1));
   const auto raised_at = replica_.machine()->applied().index;
-  EXPECT_TRUE(RaisedWith(40));
-  EXPECT_EQ(replica_.hand_overs, 1);
+  EXPECT_TRUE(RaisedAfter(60));
   EXPECT_EQ(replica_.machine()->applied().index, raised_at)
       << "an alarm that is raised is not proposed again";
-  EXPECT_TRUE(RaisedWith(40, 30));
-  EXPECT_EQ(replica_.hand_overs, 2) << "the first transfer has failed, or leadership came back";
-  EXPECT_FALSE(RaisedWith(5'000));
-}
-
-TEST_F(NoSpaceAlarmTest, ALeaderStaysIfAllDisksAreNearlyFull) {
-  Raise(33);
-  EXPECT_TRUE(RaisedWith(50));
-  EXPECT_TRUE(RaisedWith(50, 60));
-  EXPECT_EQ(replica_.hand_overs, 0);
+  replica_.node.quorum_lacks_room = false;
+  EXPECT_FALSE(RaisedAfter(1));
 }
 
 TEST_F(NoSpaceAlarmTest, DoesNotClearAnAlarmThatItDidNotRaise) {
   Raise(33);
-  EXPECT_TRUE(RaisedWith(5'000));
   // An operator raises the alarm for this member.
   Raise(kSelf);
-  EXPECT_TRUE(RaisedWith(5'000, 60));
+  RaisedAfter(60);
+  Restart();
+  RaisedAfter(60);
+  EXPECT_EQ(state_.alarms().size(), 2U);
+}
+
+TEST_F(NoSpaceAlarmTest, TheLeaderClearsTheAlarmOfAMemberThatIsDown) {
+  Put("a", 950);
+  Raise(33);
+  is_connected_ = false;
+  ASSERT_NE(state_.membership().Find(33), nullptr);
+  EXPECT_TRUE(RaisedAfter(60));
+  Empty();
+  EXPECT_FALSE(RaisedAfter(10));
 }
 
 TEST_F(NoSpaceAlarmTest, ClearsAnAlarmOfTheQuotaAfterTenSecondsWithRoom) {
-  Put("a", 800);
-  ASSERT_FALSE(quota_.Admits(900));
-  Raise(kSelf);
-  EXPECT_TRUE(RaisedWith(5'000, 60)) << "the quota is still almost used up";
+  ExceedQuota();
+  EXPECT_TRUE(RaisedAfter(60)) << "the quota is still almost used up";
   Empty();
-  EXPECT_TRUE(RaisedWith(5'000)) << "the alarm stays for ten seconds, so that an operator sees it";
-  EXPECT_TRUE(RaisedWith(5'000, 9));
-  EXPECT_FALSE(RaisedWith(5'000, 1));
+  EXPECT_TRUE(RaisedAfter(9)) << "the alarm stays for ten seconds, so that an operator sees it";
+  EXPECT_FALSE(RaisedAfter(1));
+}
+
+TEST_F(NoSpaceAlarmTest, ClearsAnAlarmOfTheQuotaAlsoAfterRestarts) {
+  ExceedQuota();
+  RaisedAfter(1);
+  Restart();
+  EXPECT_TRUE(RaisedAfter(60));
+  Empty();
+  Restart();
+  EXPECT_FALSE(RaisedAfter(10));
 }
 
 TEST_F(NoSpaceAlarmTest, ADiskWithRoomDoesNotClearAnAlarmOfTheQuota) {
-  Put("a", 800);
-  ASSERT_FALSE(quota_.Admits(900));
-  EXPECT_TRUE(RaisedWith(50));
-  EXPECT_TRUE(RaisedWith(5'000, 60));
-  Empty();
-  EXPECT_TRUE(RaisedWith(5'000));
-  EXPECT_FALSE(RaisedWith(5'000, 10));
+  ExceedQuota();
+  replica_.node.quorum_lacks_room = true;
+  EXPECT_TRUE(RaisedAfter(1));
+  replica_.node.quorum_lacks_room = false;
+  EXPECT_TRUE(RaisedAfter(60));
 }
 
 }  // namespace

@@ -25,9 +25,10 @@ class SpaceWatchTest : public testing::Test {
     options.reserve_bytes = 8 * kMiB;
     return SpaceWatch(options, [this] { return space_; });
   }
-  void See(SpaceWatch* watch, uint64_t free_mebibytes) {
+  raft::DiskRoom See(SpaceWatch* watch, uint64_t free_mebibytes) {
     space_.free_bytes = free_mebibytes * kMiB;
-    ASSERT_TRUE(watch->Check().ok());
+    EXPECT_TRUE(watch->Check().ok());
+    return watch->room();
   }
   bool Exists(const std::string& name) { return std::filesystem::exists(directory_ + "/" + name); }
 
@@ -35,62 +36,35 @@ class SpaceWatchTest : public testing::Test {
   DiskSpace space_{0, 10'000 * kMiB};
 };
 
+using raft::DiskRoom;
+
 TEST_F(SpaceWatchTest, CreatesAReserveInANewDirectory) {
   SpaceWatch watch = Watch();
-  See(&watch, 5000);
-  EXPECT_FALSE(watch.low());
+  EXPECT_EQ(See(&watch, 5000), DiskRoom::kEnough);
   EXPECT_EQ(std::filesystem::file_size(directory_ + "/reserve"), 8 * kMiB);
 }
 
 TEST_F(SpaceWatchTest, IsLowBelowTheSoftLimitUntilThereIsAQuarterMore) {
   SpaceWatch watch = Watch();
   See(&watch, 5000);
-  See(&watch, 100);
-  EXPECT_FALSE(watch.low());
-  See(&watch, 99);
-  EXPECT_TRUE(watch.low());
-  EXPECT_TRUE(watch.alarm_is_ours());
-  EXPECT_TRUE(Exists("reserve.low"));
-  See(&watch, 124);
-  EXPECT_TRUE(watch.low());
-  See(&watch, 125);
-  EXPECT_FALSE(watch.low());
+  EXPECT_EQ(See(&watch, 100), DiskRoom::kEnough);
+  EXPECT_EQ(See(&watch, 99), DiskRoom::kLow);
+  EXPECT_EQ(See(&watch, 124), DiskRoom::kLow);
   EXPECT_TRUE(Exists("reserve"));
+  EXPECT_EQ(See(&watch, 125), DiskRoom::kEnough);
 }
 
 TEST_F(SpaceWatchTest, DeletesTheReserveBelowTheHardLimitAndCreatesItAgain) {
   SpaceWatch watch = Watch();
   See(&watch, 5000);
-  See(&watch, 24);
-  EXPECT_TRUE(watch.low());
+  EXPECT_EQ(See(&watch, 24), DiskRoom::kFull);
   EXPECT_FALSE(Exists("reserve"));
-  EXPECT_FALSE(Exists("reserve.low"));
-  // The space of the deleted reserve does not count as free.
-  See(&watch, 125);
-  EXPECT_TRUE(watch.low());
-  See(&watch, 133);
-  EXPECT_FALSE(watch.low());
-  EXPECT_TRUE(Exists("reserve"));
-}
-
-TEST_F(SpaceWatchTest, RemembersItsAlarmAcrossARestart) {
-  {
-    SpaceWatch watch = Watch();
-    See(&watch, 5000);
-  }
-  EXPECT_FALSE(Watch().alarm_is_ours());
-  {
-    SpaceWatch watch = Watch();
-    See(&watch, 50);
-  }
+  // The space of the deleted reserve does not count as free, also after a restart.
   SpaceWatch again = Watch();
-  EXPECT_TRUE(again.low());
-  EXPECT_TRUE(again.alarm_is_ours());
-  See(&again, 5000);
-  EXPECT_FALSE(again.low());
-  EXPECT_TRUE(again.alarm_is_ours());  // it stays its own until it is cleared
-  again.AlarmCleared();
-  EXPECT_FALSE(again.alarm_is_ours());
+  EXPECT_EQ(See(&again, 32), DiskRoom::kFull);
+  EXPECT_EQ(See(&watch, 125), DiskRoom::kFull);
+  EXPECT_EQ(See(&watch, 133), DiskRoom::kEnough);
+  EXPECT_TRUE(Exists("reserve"));
 }
 
 TEST_F(SpaceWatchTest, ASmallDiskHasSmallerLimits) {
@@ -98,10 +72,8 @@ TEST_F(SpaceWatchTest, ASmallDiskHasSmallerLimits) {
   SpaceWatch watch = Watch();
   See(&watch, 300);
   EXPECT_EQ(std::filesystem::file_size(directory_ + "/reserve"), 8 * kMiB);
-  See(&watch, 20);
-  EXPECT_FALSE(watch.low());
-  See(&watch, 19);
-  EXPECT_TRUE(watch.low());
+  EXPECT_EQ(See(&watch, 20), DiskRoom::kEnough);
+  EXPECT_EQ(See(&watch, 19), DiskRoom::kLow);
 }
 
 }  // namespace

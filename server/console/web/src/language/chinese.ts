@@ -125,8 +125,8 @@ export const CHINESE = {
   Cluster: "集群",
   "Cluster {id}": "集群 {id}",
   Committed: "已提交",
-  "Compact the history, delete keys, or raise --quota-backend-bytes.":
-    "请压缩历史、删除键，或调大 --quota-backend-bytes。",
+  "Remove history with “datumctl compaction REVISION”, delete keys, or raise --quota-backend-bytes.":
+    "请用“datumctl compaction REVISION”清除历史、删除键，或调大 --quota-backend-bytes。",
   Compare: "对比",
   "Compare both edits": "对比两处修改",
   "Compare {prefix} with {other}": "对比 {prefix} 与 {other}",

@@ -79,7 +79,9 @@ export function Alarms({ health, now }: { health: Health; now: number }): ReactN
     findings.push({
       tone: "warn",
       title: t("{percent}% of the quota is in use", { percent: Math.round(100 * share) }),
-      advice: t("Compact the history, delete keys, or raise --quota-backend-bytes."),
+      advice: t(
+        "Remove history with “datumctl compaction REVISION”, delete keys, or raise --quota-backend-bytes.",
+      ),
     });
   }
   const silent = members.filter(({ source }) => source.outcome === "UNREACHABLE").length;

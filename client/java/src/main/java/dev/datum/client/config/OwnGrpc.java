@@ -49,6 +49,8 @@ final class OwnGrpc {
       channel =
           Grpc.newChannelBuilder(target, credentials)
               .maxInboundMessageSize(Integer.MAX_VALUE)
+              // gRPC would repeat a refused call on this member, and wait for it.
+              .disableRetry()
               .build();
     }
 

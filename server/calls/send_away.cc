@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/calls/send_away.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace server {
+namespace {
+
+// Each return of a client may cost a TLS handshake.
+constexpr base::Duration kHoldMin = std::chrono::seconds(1);
+
+class SentAway final : public rpc::StreamHandler {
+  void OnMessage(std::string) override {}
+  void OnHalfClose() override {}
+};
+
+bool IsWrongMember(const Gate& gate, const Method& method, const std::string& request) {
+  const raft::NodeStatus status = gate.replica().status();
+  if (!status.is_behind) return false;
+  // During the first election, the other members are no better.
+  if (!gate.IsCutOff()) return status.leader != raft::kNobody;
+  return method.needs_no_leader == nullptr || !method.needs_no_leader(request);
+}
+
+}  // namespace
+
+void SendAwayWhileBehind(const Gate* gate, MethodRegistry* registry) {
+  using Handler = MethodRegistry::Handler;
+  registry->Wrap([gate](const Method& method, Handler handler) -> Handler {
+    if (method.for_emergencies) return handler;
+    if (auto* const unary = std::get_if<rpc::UnaryHandler>(&handler)) {
+      return [gate, method, serve = std::move(*unary)](const rpc::Call& call, std::string request,
+                                                       rpc::UnaryDone done) {
+        // A client with one endpoint waits for this member as long as its call would have waited.
+        if (IsWrongMember(*gate, method, request) &&
+            call.SendAway(std::max(gate->DeadlineOf(call), gate->Now() + kHoldMin)))
+          return done(absl::UnavailableError("datum: this member is behind"), "");
+        serve(call, std::move(request), std::move(done));
+      };
+    }
+    // Clients open a stream again and again, and their serializable reads share its connection.
+    return [gate, method, open = std::get<rpc::StreamOpener>(std::move(handler))](
+               std::shared_ptr<rpc::Stream> stream) -> std::unique_ptr<rpc::StreamHandler> {
+      if (!IsWrongMember(*gate, method, "") || !stream->SendAway(gate->Now() + kHoldMin))
+        return open(std::move(stream));
+      stream->Finish(absl::UnavailableError("datum: this member is behind"));
+      return std::make_unique<SentAway>();
+    };
+  });
+}
+
+}  // namespace server
