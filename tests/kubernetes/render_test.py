@@ -141,15 +141,52 @@ class RenderTest(unittest.TestCase):
                        "members=1,standby.of=s3://a"):
             self.assertEqual(of_kind(render(values), "Job"), [])
 
-    def running(self, ready, *values):
-        """A copy of the chart whose lookups find three voters with these values."""
+    def running(self, ready, *values, strategy=None):
+        """A copy of the chart whose lookups find the voters of these values."""
         chart = shutil.copytree(CHART, self.work / "running", dirs_exist_ok=True)
         live = render(*values)["StatefulSet/datum"] | {"status": {"readyReplicas": ready}}
+        live["spec"]["updateStrategy"] = strategy or {"type": "RollingUpdate"}
         (chart / "datum").write_text(yaml.safe_dump(live))
         for file in (chart / "templates").iterdir():
-            file.write_text(re.sub(r'lookup "apps/v1" "StatefulSet" \S+ (\S*\.set)',
-                                   r"$.Files.Get \1 | fromYaml", file.read_text()))
+            text = re.sub(r'lookup "apps/v1" "StatefulSet" \S+ (\S*\.set)',
+                          r"$.Files.Get \1 | fromYaml", file.read_text())
+            file.write_text(re.sub(r'lookup "v1" "Pod" \S+ (\S+)',
+                                   r"$root.Files.Get \1 | fromYaml", text))
         return chart
+
+    def with_pods(self, states, *values, strategy=None):
+        """A letter for each pod: Ready, Unready, Pending, Terminating or Missing."""
+        chart = self.running(states.count("R"), f"members={len(states)}", *values,
+                             strategy=strategy)
+        for ordinal, state in enumerate(states):
+            pod = {"metadata": {"deletionTimestamp": "now"} if state == "T" else {}, "status": {}}
+            if state != "P":
+                pod["status"]["conditions"] = [{"type": "Ready", "status": str(state != "U")},
+                                               {"type": "PodScheduled", "status": "True"}]
+            (chart / f"datum-{ordinal}").write_text("" if state == "M" else yaml.safe_dump(pod))
+        return chart
+
+    def test_rollout_that_would_lose_the_quorum_is_refused(self):
+        first = "datum-0 is not ready, so the restart of datum-2 would lose the quorum"
+        for states, members, reason in (
+                ("URR", 3, first), ("PRR", 3, first), ("TRR", 3, first), ("MRR", 3, first),
+                ("URR", 4, first), ("URRRR", 3, first), ("RUR", 3, "datum-1 is not ready"),
+                ("RRUR", 4, "restart of datum-3"), ("URURR", 5, "datum-0 and datum-2 are not")):
+            with self.subTest(states=states, members=members), refused(reason):
+                render(f"members={members},image.tag=7", chart=self.with_pods(states))
+        restore = "restore.id=a,restore.from=members"
+        with refused(first):
+            render(restore, "image.tag=7", chart=self.with_pods("URR", restore))
+
+    def test_rollout_that_loses_no_quorum_goes_on(self):
+        for states in ("RRR", "RRU", "U", "RR", "UR", "UUR", "UUU", "URRRR", "URRRU"):
+            with self.subTest(states=states):
+                render(f"members={len(states)},image.tag=7", chart=self.with_pods(states))
+        for values in ("readers=1,ingress.host=a,ingress.allowWithoutRootPassword=true",
+                       "members=5", "restore.id=a,restore.from=members"):
+            render(values, chart=self.with_pods("URR"))
+        for strategy in ({"type": "OnDelete"}, {"rollingUpdate": {"partition": 3}}):
+            render("image.tag=7", chart=self.with_pods("URR", strategy=strategy))
 
     def test_scale_down_without_hook_keeps_the_quorum(self):
         off, chart = "scaleDownJob.enabled=false", self.running(3)

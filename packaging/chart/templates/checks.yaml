@@ -63,6 +63,9 @@
 {{- if and (eq (toString ($.Values.scaleDownJob).enabled) "false") (le (mul 2 $.Values.members) $ready) }}
 {{- $faults = append $faults (printf "Going from %d members to %d would lose the quorum. Set scaleDownJob.enabled=true." $ready (int $.Values.members)) }}
 {{- end }}
+{{- with include "datum.rolloutFault" (list $ .) }}
+{{- $faults = append $faults . }}
+{{- end }}
 {{- else }}
 {{- if and .Release.IsUpgrade (not (contains "/charts/" .Template.BasePath)) }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
