@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Alerts for Prometheus. Load them with `rule_files`. The job of Datum's members must be "datum".
+# Alerts for Prometheus. Load them with `rule_files`. The job of Datum's members must be "datum",
+# and that of a standby "datum-standby".
 # The labels namespace and service tell clusters apart, and member_role="reader" marks a member that
 # does not vote. All three are optional. The chart's ServiceMonitor sets them.
 #
@@ -14,10 +15,36 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+      # A Pending pod has no target, so only its peers can tell that it is down.
+      - alert: DatumMemberMissing
+        expr: >
+          max by (job, namespace, service, Remote)
+          (etcd_network_active_peers{job="datum", member_role!="reader"}) == 0
+          unless on (job, namespace, service) up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No voter reaches member {{ $labels.Remote }}. See `datumctl member list`, and look for a Pending pod."
+      # An uninstall looks the same, so this alert ends after an hour.
+      - alert: DatumClusterGone
+        expr: >
+          group by (job, namespace, service) (last_over_time(up{job="datum", member_role!="reader"}[1h]))
+          unless on (job, namespace, service) up
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no target left. This alert ends after an hour, even if none comes back."
+      # The second half is for members without a target. Peers include read replicas, so their
+      # number counts only while there is no leader.
       - alert: DatumQuorumLost
         expr: >
           sum by (job, namespace, service) (up{job="datum", member_role!="reader"})
           <= count by (job, namespace, service) (up{job="datum", member_role!="reader"}) / 2
+          or
+          sum by (job, namespace, service) (up{job="datum", member_role!="reader"})
+          <= (1 + max by (job, namespace, service)
+          (count without (Remote) (etcd_network_known_peers{job="datum"}))) / 2
+          and max by (job, namespace, service) (etcd_server_has_leader{job="datum"}) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -70,7 +97,7 @@ groups:
       - alert: DatumQuotaNearlyUsed
         expr: >
           etcd_mvcc_db_total_size_in_bytes{job="datum"}
-          / etcd_server_quota_backend_bytes{job="datum"} > 0.9
+          / etcd_server_quota_backend_bytes{job="datum"} > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -140,6 +167,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The standby {{ $labels.instance }} is {{ $value }} s behind."
+      # A promotion changes the job. Without a target, the alert ends after an hour.
+      - alert: DatumStandbyDown
+        expr: >
+          group by (job, namespace, service, instance) (last_over_time(up{job="datum-standby"}[1h]))
+          unless on (namespace, service, instance) up{job=~"datum|datum-standby"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.instance }} does not answer."
       - alert: DatumFenced
         expr: datum_fenced{job="datum"} == 1
         for: 5m

@@ -235,3 +235,245 @@ tests:
         exp_alerts:
           - exp_labels: {job: datum, instance: n1, state: refusing, severity: warning}
             exp_annotations: {summary: "2 applications on n1 are refusing. Run `datumctl applications`."}
+
+  - name: a Pending pod has no target
+    interval: 1m
+    input_series:
+      - series: up{job="datum", instance="n1"}
+        values: 1x90
+      - series: up{job="datum", instance="n2"}
+        values: 1x90
+      - series: up{job="datum", instance="n3"}
+        values: 1x8 stale
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="b"}
+        values: 1x90
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="c"}
+        values: 1x8 0x81
+      - series: etcd_network_active_peers{job="datum", instance="n2", Remote="c"}
+        values: 1x8 0x81
+      - series: up{job="datum", service="readers", member_role="reader"}
+        values: 1x90
+      - series: etcd_network_active_peers{job="datum", service="readers", member_role="reader", instance="r1", Remote="c"}
+        values: 1x8 0x81
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumMemberMissing
+        exp_alerts:
+          - exp_labels: {job: datum, Remote: c, severity: warning}
+            exp_annotations:
+              summary: "No voter reaches member c. See `datumctl member list`, and look for a Pending pod."
+      - eval_time: 90m
+        alertname: DatumMemberMissing
+        exp_alerts:
+          - exp_labels: {job: datum, Remote: c, severity: warning}
+            exp_annotations:
+              summary: "No voter reaches member c. See `datumctl member list`, and look for a Pending pod."
+      - eval_time: 15m
+        alertname: DatumClusterGone
+        exp_alerts: []
+
+  - name: a member with a target gets only one alert
+    interval: 1m
+    input_series:
+      - series: up{job="datum", instance="n1"}
+        values: 1x20
+      - series: up{job="datum", instance="n3"}
+        values: 0x20
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="c"}
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumMemberMissing
+        exp_alerts: []
+
+  - name: two of three voters have no target, and another cluster is one voter with two read replicas
+    interval: 1m
+    input_series:
+      - series: up{job="datum", service="a", instance="n1"}
+        values: 1x20
+      - series: etcd_server_has_leader{job="datum", service="a", instance="n1"}
+        values: 0x20
+      - series: etcd_network_known_peers{job="datum", service="a", instance="n1", Remote="b"}
+        values: 1x20
+      - series: etcd_network_known_peers{job="datum", service="a", instance="n1", Remote="c"}
+        values: 1x20
+      - series: up{job="datum", service="b", instance="n1"}
+        values: 1x20
+      - series: etcd_server_has_leader{job="datum", service="b", instance="n1"}
+        values: 1x20
+      - series: etcd_network_known_peers{job="datum", service="b", instance="n1", Remote="b"}
+        values: 1x20
+      - series: etcd_network_known_peers{job="datum", service="b", instance="n1", Remote="c"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: DatumQuorumLost
+        exp_alerts:
+          - exp_labels: {job: datum, service: a, severity: critical}
+            exp_annotations:
+              summary: "Only 1 members answer. That is no quorum, so writes fail."
+
+  - name: two of three voters without a leader are still a quorum
+    interval: 1m
+    input_series:
+      - series: up{job="datum", service="a", instance="n1"}
+        values: 1x20
+      - series: etcd_server_has_leader{job="datum", service="a", instance="n1"}
+        values: 0x20
+      - series: etcd_network_known_peers{job="datum", service="a", instance="n1", Remote="b"}
+        values: 1x20
+      - series: etcd_network_known_peers{job="datum", service="a", instance="n1", Remote="c"}
+        values: 1x20
+      - series: up{job="datum", service="a", instance="n2"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: DatumQuorumLost
+        exp_alerts: []
+
+  - name: a cluster without pods, or after an uninstall
+    interval: 1m
+    input_series:
+      - series: up{job="datum", namespace="a", instance="n1"}
+        values: 1x8 stale
+      - series: up{job="datum", namespace="a", instance="n2"}
+        values: 1x8 stale
+      - series: up{job="datum", namespace="b", instance="n1"}
+        values: 1x70
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumClusterGone
+        exp_alerts:
+          - exp_labels: {job: datum, namespace: a, severity: critical}
+            exp_annotations:
+              summary: "The cluster has no target left. This alert ends after an hour, even if none comes back."
+      - eval_time: 65m
+        alertname: DatumClusterGone
+        exp_alerts:
+          - exp_labels: {job: datum, namespace: a, severity: critical}
+            exp_annotations:
+              summary: "The cluster has no target left. This alert ends after an hour, even if none comes back."
+      - eval_time: 70m
+        alertname: DatumClusterGone
+        exp_alerts: []
+
+  - name: a standby that does not answer
+    interval: 1m
+    input_series:
+      - series: up{job="datum-standby", instance="s1"}
+        values: 1x8 0x81
+      - series: up{job="datum", instance="n1"}
+        values: 1x90
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumStandbyDown
+        exp_alerts:
+          - exp_labels: {job: datum-standby, instance: s1, severity: warning}
+            exp_annotations:
+              summary: "The standby s1 does not answer."
+      - eval_time: 90m
+        alertname: DatumStandbyDown
+        exp_alerts:
+          - exp_labels: {job: datum-standby, instance: s1, severity: warning}
+            exp_annotations:
+              summary: "The standby s1 does not answer."
+
+  - name: a standby without a pod, or after an uninstall
+    interval: 1m
+    input_series:
+      - series: up{job="datum-standby", namespace="a", instance="n1"}
+        values: 1x8 stale
+      - series: up{job="datum", namespace="b", instance="n1"}
+        values: 1x70
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: DatumStandbyDown
+        exp_alerts:
+          - exp_labels: {job: datum-standby, namespace: a, instance: n1, severity: warning}
+            exp_annotations:
+              summary: "The standby n1 does not answer."
+      - eval_time: 70m
+        alertname: DatumStandbyDown
+        exp_alerts: []
+
+  - name: a standby restarts, and is promoted later
+    interval: 1m
+    input_series:
+      - series: up{job="datum-standby", instance="n1"}
+        values: 1x3 0 stale _ 1x5 stale
+      - series: up{job="datum", instance="n1"}
+        values: _x14 1x16
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a rolling restart in which each pod needs three minutes
+    interval: 1m
+    input_series:
+      - series: up{job="datum", instance="n1"}
+        values: 1x10 stale _ 0 1x16
+      - series: up{job="datum", instance="n2"}
+        values: 1x7 stale _ 0 1x19
+      - series: up{job="datum", instance="n3"}
+        values: 1x4 stale _ 0 1x22
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="b"}
+        values: 1x7 0x2 stale _ _ 1x16
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="c"}
+        values: 1x4 0x2 1x2 stale _ _ 1x16
+      - series: etcd_network_active_peers{job="datum", instance="n2", Remote="a"}
+        values: 1x7 stale _ _ 0x2 1x16
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the only member restarts
+    interval: 1m
+    input_series:
+      - series: up{job="datum", instance="n1"}
+        values: 1x4 stale _ 0 1x22
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a scale-down to one voter and no read replica
+    interval: 1m
+    input_series:
+      - series: up{job="datum", instance="n1"}
+        values: 1x30
+      - series: up{job="datum", instance="n2"}
+        values: 1x8 stale
+      - series: up{job="datum", instance="n3"}
+        values: 1x8 stale
+      - series: up{job="datum", service="readers", member_role="reader"}
+        values: 1x8 stale
+      - series: etcd_server_has_leader{job="datum", instance="n1"}
+        values: 1x30
+      - series: etcd_network_known_peers{job="datum", instance="n1", Remote="b"}
+        values: 1x8 stale
+      - series: etcd_network_active_peers{job="datum", instance="n1", Remote="b"}
+        values: 1x7 0 stale
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the quota warns above 80 %
+    interval: 1m
+    input_series:
+      - series: etcd_mvcc_db_total_size_in_bytes{job="datum", instance="n1"}
+        values: 79x20 81x20
+      - series: etcd_server_quota_backend_bytes{job="datum", instance="n1"}
+        values: 100x41
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: DatumQuotaNearlyUsed
+        exp_alerts: []
+      - eval_time: 40m
+        alertname: DatumQuotaNearlyUsed
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, severity: warning}
+            exp_annotations:
+              summary: "81% of the quota is used. See space.md."

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -117,6 +118,15 @@ func (r *Recording) expect(t *testing.T, rules, job string, names ...string) {
 		"eval_time":   r.end(),
 		"exp_samples": firing,
 	}})
+}
+
+// withoutSilentTargets leaves out the members that never answer, as Kubernetes does with a Pending pod.
+func (r *Recording) withoutSilentTargets() *Recording {
+	series := maps.Clone(r.series)
+	maps.DeleteFunc(series, func(labels string, values []string) bool {
+		return strings.HasPrefix(labels, "up{") && !slices.Contains(values, "1")
+	})
+	return &Recording{series: series, count: r.count}
 }
 
 // end is the time of the last reading.
@@ -238,7 +248,9 @@ func TestAlertsOfAClusterThatLosesItsMembers(t *testing.T) {
 	if _, err := cluster.Leader(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectBoth(t, Record(t, cluster.Members), []string{"DatumMemberDown"}, []string{"etcdMembersDown"})
+	recording := Record(t, cluster.Members)
+	expectBoth(t, recording, []string{"DatumMemberDown"}, []string{"etcdMembersDown"})
+	recording.withoutSilentTargets().expect(t, os.Getenv("DATUM_ALERTS"), "datum", "DatumMemberMissing")
 
 	// Without a quorum each request fails, and that has its own alerts.
 	stopLoad()
@@ -249,9 +261,12 @@ func TestAlertsOfAClusterThatLosesItsMembers(t *testing.T) {
 	if err := follower.Kill9(); err != nil {
 		t.Fatal(err)
 	}
-	expectBoth(t, Record(t, cluster.Members),
+	recording = Record(t, cluster.Members)
+	expectBoth(t, recording,
 		[]string{"DatumMemberDown", "DatumQuorumLost", "DatumNoLeader"},
 		[]string{"etcdMembersDown", "etcdInsufficientMembers", "etcdNoLeader"})
+	recording.withoutSilentTargets().expect(t, os.Getenv("DATUM_ALERTS"), "datum",
+		"DatumMemberMissing", "DatumQuorumLost", "DatumNoLeader")
 }
 
 // queries returns the queries of a Grafana dashboard.
