@@ -102,6 +102,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the quota is used. See space.md."
+      - alert: DatumDiskNearlyFull
+        expr: datum_disk_nearly_full{job=~"datum|datum-standby"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has less room than --min-free-bytes. See space.md."
       - alert: DatumAlarmRaised
         expr: etcd_debugging_server_alarms{job="datum"} > 0
         for: 1m

@@ -477,3 +477,21 @@ tests:
           - exp_labels: {job: datum, instance: n1, severity: warning}
             exp_annotations:
               summary: "81% of the quota is used. See space.md."
+
+  - name: one member's disk is nearly full
+    interval: 1m
+    input_series:
+      - series: datum_disk_nearly_full{job="datum", instance="n1"}
+        values: 1x10 0x5
+      - series: datum_disk_nearly_full{job="datum", instance="n2"}
+        values: 0x16
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: DatumDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {job: datum, instance: n1, severity: warning}
+            exp_annotations:
+              summary: "The disk of n1 has less room than --min-free-bytes. See space.md."
+      - eval_time: 12m
+        alertname: DatumDiskNearlyFull
+        exp_alerts: []

@@ -367,5 +367,5 @@ func TestAlertsOfAFullDisk(t *testing.T) {
 		time.Sleep(readInterval)
 	}
 	// etcd has no rule for the disk.
-	expectBoth(t, Record(t, cluster.Members), []string{"DatumAlarmRaised"}, nil)
+	expectBoth(t, Record(t, cluster.Members), []string{"DatumAlarmRaised", "DatumDiskNearlyFull"}, nil)
 }
