@@ -96,6 +96,9 @@ func (n *Network) Place(i int) launcher.Place {
 	return launcher.Place{Host: n.address(i), Prefix: []string{"ip", "netns", "exec", n.names[i]}}
 }
 
+// HostAddress is the address at which the members reach this process.
+func (n *Network) HostAddress() string { return n.address(Host) }
+
 func (n *Network) address(i int) string {
 	if i == Host {
 		return n.subnet + ".254"

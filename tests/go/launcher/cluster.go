@@ -66,6 +66,7 @@ type Options struct {
 // Place says where a member runs.
 type Place struct {
 	Host        string   // the address on which it listens; "" means 127.0.0.1
+	PeerName    string   // replaces Host in the peer URL that it advertises
 	Directory   string   // the parent of its data directory; "" means the cluster's directory
 	Prefix      []string // precedes the command, for example "ip netns exec NAME"
 	Environment []string // additional variables, as "NAME=value"
@@ -258,12 +259,13 @@ func (c *Cluster) newMember(place Place) (*Member, error) {
 	member := &Member{
 		Name:      fmt.Sprintf("n%d", c.named),
 		ClientURL: fmt.Sprintf("%s://%s:%d", scheme, place.Host, ports[0]),
-		PeerURL:   fmt.Sprintf("%s://%s:%d", scheme, place.Host, ports[1]),
+		PeerURL:   fmt.Sprintf("%s://%s:%d", scheme, cmp.Or(place.PeerName, place.Host), ports[1]),
 		Place:     place,
 		binary:    c.binary,
 		home:      c.home,
 		cluster:   c,
 	}
+	member.listenPeerURL = fmt.Sprintf("%s://%s:%d", scheme, place.Host, ports[1])
 	if c.Certificates != nil {
 		member.Certificates, err = c.Certificates.CopyTo(filepath.Join(c.home, member.Name+".tls"))
 		if err != nil {
@@ -278,7 +280,6 @@ func (c *Cluster) newMember(place Place) (*Member, error) {
 }
 
 func (c *Cluster) addSlowParts(member *Member) (err error) {
-	member.listenPeerURL = member.PeerURL
 	if c.Links != nil {
 		ports, err := FreePorts(1)
 		if err != nil {
