@@ -103,11 +103,7 @@ func lateReturn(s *scene) error {
 }
 
 func gap(length time.Duration) func(*scene) error {
-	return func(s *scene) error {
-		err := s.network.Isolate(s.index(s.victim))
-		time.Sleep(length)
-		return errors.Join(err, s.network.HealAll())
-	}
+	return func(s *scene) error { return DropPackets(s.victim.Place, length) }
 }
 
 func startWithoutPeers(s *scene) error {

@@ -71,6 +71,18 @@ func ForgetIdleConnections(place launcher.Place, idle time.Duration) error {
 		echo 0 >/proc/sys/net/netfilter/nf_conntrack_tcp_loose`, idle.Seconds())})...)
 }
 
+// DropPackets cuts a member of a fault.Network off for this time. The kernel ends the gap, because
+// on a busy machine a command would be seconds late.
+func DropPackets(place launcher.Place, length time.Duration) error {
+	err := execute("nft", fmt.Sprintf(`table bridge gap {
+		set cut { type ipv4_addr; flags timeout; elements = { %s timeout %dms }; }
+		chain from_member { type filter hook prerouting priority 0; ip saddr @cut drop; }
+		chain to_member { type filter hook postrouting priority 0; ip daddr @cut drop; }
+	}`, place.Host, length.Milliseconds()))
+	time.Sleep(length)
+	return err
+}
+
 // A NameServer knows the PeerName of some places.
 type NameServer struct {
 	places []launcher.Place
