@@ -33,7 +33,7 @@ func TestTheTallyCountsOnlyWhatIsWrong(t *testing.T) {
 			counter.tell(words[0], words[1], words[2])
 		}
 		got := counter.finish(9, func(lease int64) bool { return lease == 1 }).Numbers
-		if got[callPause] = 0; got != want {
+		if got[callPause], got[timeFailing] = 0, 0; got != want {
 			t.Errorf("%s: counted %v, want %v", script, got, want)
 		}
 	}
@@ -46,6 +46,8 @@ func TestTheVerdictFailsOnlyBeyondTheMargin(t *testing.T) {
 	}{
 		{[metrics]float64{failedCalls: 4, callPause: 2.4}, [metrics]float64{callPause: 1}, true},
 		{[metrics]float64{failedCalls: 5}, [metrics]float64{}, false},
+		{[metrics]float64{failedCalls: 99, timeFailing: 5}, [metrics]float64{failedCalls: 2, timeFailing: 10}, true},
+		{[metrics]float64{failedCalls: 99, timeFailing: 5}, [metrics]float64{failedCalls: 2, timeFailing: 1}, false},
 		{[metrics]float64{callPause: 2.6}, [metrics]float64{callPause: 1}, false},
 		{[metrics]float64{endedLeases: 1}, [metrics]float64{}, false},
 		{[metrics]float64{staleReads: 1}, [metrics]float64{staleEvents: 5}, false},

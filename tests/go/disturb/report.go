@@ -26,9 +26,11 @@ var margins = [metrics]struct {
 	callPause:     {"pause of calls", 1.5, 1},
 	eventDelay:    {"delay of events", 1.5, 1},
 	timeToReady:   {"time until ready", 1.5, 1},
+	timeFailing:   {"time in failed calls", 1, math.Inf(1)},
 }
 
-const marginsInWords = "The margin for noise is 25% and 4 for failed calls, 50% and 1 s for times, and none for the rest."
+const marginsInWords = "The margin for noise is 25% and 4 for failed calls, 50% and 1 s for times, and none for the rest.\n" +
+	"More failed calls are not worse if they took less time than etcd's."
 
 // A side is the mean of the rounds of one cell on one server.
 type side struct {
@@ -94,6 +96,10 @@ func (r row) findings() (found []string) {
 		theirs, has := r.etcd.scores[client]
 		var worse []string
 		for what, ours := range r.datum.scores[client].Numbers {
+			// A caller that is refused at once makes a hundred calls while another waits for one timeout.
+			if metric(what) == failedCalls && r.datum.scores[client].Numbers[timeFailing] < theirs.Numbers[timeFailing] {
+				continue
+			}
 			// Means of equal counts may differ in their last bit.
 			if m := margins[what]; has && ours > theirs.Numbers[what]*m.factor+m.extra+1e-9 {
 				worse = append(worse, fmt.Sprintf("%s %s / %s", m.name, short(ours), short(theirs.Numbers[what])))

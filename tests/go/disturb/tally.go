@@ -36,6 +36,7 @@ const (
 	callPause  // the longest time between two answers to one caller, in seconds
 	eventDelay // the longest time from the acknowledgement of a write to its event or callback
 	timeToReady
+	timeFailing // what the callers have spent on failed calls, with the intervals after them
 	metrics
 )
 
@@ -49,6 +50,7 @@ type Score struct {
 type history struct {
 	acknowledged int64
 	shown        map[uint64]int64 // by member
+	at           time.Time
 }
 
 // An answer has the header's member and revision, and the revision at which the key was written.
@@ -92,13 +94,14 @@ func (t *tally) tell(verb, name string, rest ...any) {
 	case "lease":
 		t.leases[name] = number
 	case "begin":
-		t.atBegin[name] = history{t.now.acknowledged, maps.Clone(t.now.shown)}
+		t.atBegin[name] = history{t.now.acknowledged, maps.Clone(t.now.shown), time.Now()}
 	case "answer":
 		var got answer
 		_, _ = fmt.Sscan(text, &got.member, &got.revision, &got.written)
 		t.judge(name, got)
 	case "failed":
 		t.count(failedCalls, name, text)
+		t.score.Numbers[timeFailing] += (time.Since(t.atBegin[name].at) + callInterval).Seconds()
 	case "event":
 		t.deliver(name, number)
 	case "interrupted":
