@@ -69,10 +69,11 @@ bool IsLearnerRefusal(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && status.message() == kLearnerRefuses;
 }
 
-// The member could not check the token, so it has not run the request.
-bool LacksKeysOfProvider(const absl::Status& status) {
+// The member could not check the token, or has a full disk. So it has not run the request.
+bool IsRefusalOfSickMember(const absl::Status& status) {
   return absl::IsUnavailable(status) &&
-         absl::StartsWith(status.message(), "datum: the identity provider ");
+         (absl::StartsWith(status.message(), "datum: the identity provider ") ||
+          absl::StartsWith(status.message(), "datum: the disk of this member is full"));
 }
 
 void AddToken(const std::string& token, grpc::ClientContext* context) {
@@ -196,7 +197,7 @@ absl::Status Connections::TryOne(const Endpoint& endpoint, Repeat repeat, base::
   const absl::Status status = SendTo(endpoint, deadline, patience, attempt, &sent);
   const bool time_left = clock_.Now() < deadline;
   const bool may_repeat = repeat != Repeat::kOnlyUnsent || !sent || IsLearnerRefusal(status) ||
-                          IsReadOnlyRefusal(status) || LacksKeysOfProvider(status);
+                          IsReadOnlyRefusal(status) || IsRefusalOfSickMember(status);
   *elsewhere = time_left && may_repeat && MayRespondElsewhere(status);
   return status;
 }

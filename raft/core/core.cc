@@ -58,7 +58,7 @@ void Core::Step(base::TimePoint now, Event event, Effects* effects) {
     void operator()(const StateFlushed& event) { core->OnStateFlushed(event); }
     void operator()(const LogReleased& event) { core->OnLogReleased(event.base); }
     void operator()(const StateLost&) { core->OnStateLost(); }
-    void operator()(const DiskChecked& event) { core->room_ = event.room; }
+    void operator()(const DiskChecked& event) { core->OnDiskChecked(event.room); }
     void operator()(const StoodStill& event) { core->OnStoodStill(event.length); }
   };
   std::visit(Stepper{this}, event);

@@ -148,6 +148,8 @@ class Core {
   bool quorum_lacks_room() const { return room_ != DiskRoom::kEnough && !IsSpared(); }
   // The disk is full, so this node takes no entries. The other voters commit without it.
   bool steps_back() const { return room_ == DiskRoom::kFull && !is_leader() && IsSpared(); }
+  // The same for a peer. Requires: this node leads.
+  bool HasSteppedBack(NodeId peer) const;
   // True if a leader has heard from a later boot of this node, or from another boot with the same
   // number. Then this data directory is an older copy.
   bool has_later_boot() const { return hard_state_.later_boot >= options_.boot; }
@@ -322,6 +324,8 @@ class Core {
 
   // disk_room.cc
   bool CanSpare(NodeId member) const;
+  void OnDiskChecked(DiskRoom room);
+  void CountBacklog(const AppendEntries& append);
   bool IsSpared() const;
   bool AvoidsLeadership() const;
 
@@ -352,6 +356,8 @@ class Core {
   // Heartbeat::spares_receiver.
   bool leader_spares_this_ = false;
   DiskRoom room_ = DiskRoom::kEnough;
+  // The size of the entries that the others had committed before this full disk took them.
+  uint64_t backlog_bytes_ = 0;
   bool is_behind_ = true;
   // While this node is behind: the first commit index that it has heard from a leader.
   std::optional<Index> catch_up_to_;

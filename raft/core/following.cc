@@ -14,6 +14,7 @@ void Core::OnAppendEntries(const Envelope& envelope) {
   const auto& append = std::get<AppendEntries>(envelope.message);
   HearLeader(envelope);
   if (!catch_up_to_) catch_up_to_ = append.leader_commit;
+  CountBacklog(append);
   if (steps_back()) return;
 
   // Paper, figure 2: reply false if log doesn't contain an entry at prevLogIndex whose term matches

@@ -12,6 +12,8 @@ namespace raft {
 void Core::HeartbeatTask() {
   RecordDigestIfIdle();
   MeasureQuorum(leading_->progress);
+  // For the time between a hand-over and the successor's first heartbeat.
+  leader_spares_this_ = CanSpare(options_.self);
   if (now_ >= leading_->quorum_due) CheckQuorum();
   if (is_leader()) TransferTask();
   if (is_leader() && !base::Planted("avoider-keeps-leading")) HandOverIfAvoiding();

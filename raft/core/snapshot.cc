@@ -21,8 +21,7 @@ constexpr int kCatchUpPatience = 10;
 // Sends one snapshot at a time to a peer, and waits an election timeout before the next one.
 void Core::RequestSnapshot(NodeId peer, Progress* progress) {
   if (progress->snapshot_under_way || now_ < progress->snapshot_due || state_lost_) return;
-  if (progress->room == DiskRoom::kFull && (CanSpare(peer) || configuration().IsLearner(peer)))
-    return;
+  if (HasSteppedBack(peer)) return;
   progress->snapshot_under_way = true;
   // The snapshot is taken later, so it contains at least this index.
   progress->snapshot_floor = last_applied_;

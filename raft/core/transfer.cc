@@ -36,7 +36,7 @@ NodeId Core::BestSuccessor(bool heard) const {
     // A leader without a state needs a successor that is known to have one.
     const bool fits = state_lost_ ? progress.has_state == true : progress.has_state != false;
     // A peer that has stepped back would never get the last entries.
-    if (!fits || (progress.room == DiskRoom::kFull && CanSpare(peer))) continue;
+    if (!fits || HasSteppedBack(peer)) continue;
     const bool stalls = progress.sync >= election_timeout() && progress.match_index < commit_index_;
     const std::tuple rank(!stalls && IsWillingAndReady(progress, commit_index_),
                           progress.match_index, -progress.sync);

@@ -406,6 +406,10 @@ void Driver::UpdateStatus() {
     leader_due_ = leader_due;
     heartbeat_due_ = core_.heartbeat_due();
     history_.Commit();
+    stepped_back_.clear();
+    for (const auto& [peer, progress] : core_.progress()) {
+      if (core_.HasSteppedBack(peer)) stepped_back_.push_back(peer);
+    }
   }
   if (changed && on_status_) on_status_(next);
 }
@@ -430,7 +434,7 @@ NodeStatus Driver::status() const {
 
 NodeDetails Driver::details() const {
   std::lock_guard lock(status_mutex_);
-  return {status_, leader_due_, heartbeat_due_, history_.changes()};
+  return {status_, leader_due_, heartbeat_due_, history_.changes(), stepped_back_};
 }
 
 }  // namespace raft

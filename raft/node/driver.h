@@ -129,6 +129,7 @@ class Driver {
   base::TimePoint leader_due_;
   base::TimePoint heartbeat_due_;
   RoleHistory history_;
+  std::vector<NodeId> stepped_back_;
 };
 
 }  // namespace raft

@@ -108,6 +108,8 @@ struct NodeDetails {
   base::TimePoint heartbeat_due = base::kForever;
   // Oldest first, and never empty. The last one has the present state.
   std::vector<RoleChange> changes;
+  // On the leader: the peers whose disks are full, and which take no entries.
+  std::vector<NodeId> stepped_back;
 };
 
 struct NodeOptions {

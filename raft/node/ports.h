@@ -68,7 +68,7 @@ class PromiseStore {
 class ShownMark {
  public:
   virtual ~ShownMark() = default;
-  // Never lowers the mark, and waits for no disk. The mark outlasts the process, but a power loss
+  // Never lowers the mark, and syncs nothing. The mark outlasts the process, but a power loss
   // may leave an older one. Threads: the apply thread.
   virtual void Raise(LogPosition position) = 0;
 };

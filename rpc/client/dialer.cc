@@ -135,7 +135,8 @@ Dialer::Dialer(const std::string& name, const base::Clock* clock, std::shared_pt
     : tls_(std::move(tls)), loop_(name, clock) {}
 
 Dialer::~Dialer() {
-  ForgetLookups(this);
+  loop_.RunAndWait([this] { ForgetLookups(this); });
+  // In a later turn, because a lookup may just have queued an attempt.
   loop_.RunAndWait([this] { attempts_.clear(); });
 }
 

@@ -116,6 +116,10 @@ void BackupService::Register(MethodRegistry* registry) {
 absl::Status BackupService::Write(Flow* flow) {
   if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
   if (gate_->StateIsUnconfirmed()) return ErrorStatus(WireError::kNoLeader);
+  // The other members go on, so this backup would lack their writes. etcdctl would repeat
+  // Unavailable.
+  if (gate_->replica().status().steps_back)
+    return absl::FailedPreconditionError(ErrorStatus(WireError::kDiskFull).message());
   const base::TimePoint began = gate_->Now();
   base::LongJob planning("backup progress part=plan", pace_);
   const auto snapshot = state_->PlanBackup(BackupVersion(), [&](double done) {

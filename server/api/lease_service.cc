@@ -90,7 +90,8 @@ class LeaseService::KeepAlives final : public rpc::StreamHandler {
     const Gate& gate = *service_->gate_;
     absl::Status served = gate.CheckServed();
     if (served.ok()) served = gate.CheckLeaderWanted(*shared_->stream);
-    // The client must try another member soon. But after "no leader" it may give up its leases.
+    // Clients may give up their leases on "no leader". So an open stream first gets a timeout,
+    // which makes them try another member.
     if (std::exchange(has_served_, true) && served == ErrorStatus(WireError::kNoLeader) &&
         !gate.LeaderIsLongGone())
       served = ErrorStatus(WireError::kTimeoutLeaderFailed);

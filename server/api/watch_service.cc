@@ -41,8 +41,8 @@ class StreamSink final : public store::WatchSink {
     const int64_t revision = state_->revision();
     gate_->ReadWhileLed(gate_->DeadlineOf(*stream_), [=, gate = gate_](const absl::Status& ready) {
       if (!ready.ok()) return done(ready);
-      // The state may have gone on, with a write that the client has sent just after its watch.
-      // An entry makes one revision at most.
+      // The watch begins at the read index, not at the present state, or it could miss a write that
+      // was sent just after it. Each entry adds at most one revision.
       const raft::Index awaited = std::max(applied, gate->replica().status().read_index);
       done(revision + static_cast<int64_t>(awaited - applied));
     });
@@ -159,7 +159,8 @@ std::unique_ptr<rpc::StreamHandler> WatchService::Open(std::shared_ptr<rpc::Stre
   absl::Status served = gate_->CheckMember();
   if (served.ok()) served = CheckNotFenced();
   if (served.ok()) served = gate_->CheckLeaderWanted(*stream);
-  if (served.ok() && gate_->StateIsUnconfirmed()) served = ErrorStatus(WireError::kNoLeader);
+  if (served.ok() && (gate_->StateIsUnconfirmed() || gate_->replica().status().lacks_shown))
+    served = ErrorStatus(WireError::kNoLeader);
   if (!served.ok()) {
     stream->Finish(served);
     return std::make_unique<Refused>();

@@ -30,7 +30,7 @@ void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
   // In front of the guard, so that refused calls are logged too.
   if (steps.audit != nullptr) steps.audit->Follow(registry);
   // In front of the audit log, because the call is repeated elsewhere.
-  SendAwayWhileBehind(steps.gate, registry);
+  SendAwayWhileBehind(steps.gate, steps.callers, registry);
   // In front of all that decodes a request.
   registry->Wrap([&](const Method& method, MethodRegistry::Handler handler) {
     return steps.long_work->TakeLargeRequests(

@@ -8,11 +8,12 @@
 #pragma once
 
 #include "server/methods/method_registry.h"
+#include "server/replica/callers.h"
 #include "server/replica/gate.h"
 
 namespace server {
 
-// `gate` must outlive the handlers.
-void SendAwayWhileBehind(const Gate* gate, MethodRegistry* registry);
+// `gate` and `callers` must outlive the handlers.
+void SendAwayWhileBehind(const Gate* gate, const Callers* callers, MethodRegistry* registry);
 
 }  // namespace server

@@ -2,7 +2,6 @@
 
 #include "server/disk/no_space_alarm.h"
 
-#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -54,15 +53,12 @@ void NoSpaceAlarm::Update(base::TimePoint now) {
     if (alarm.alarm() != etcdserverpb::NOSPACE) continue;
     const uint64_t id = alarm.memberid();
     raised |= id == options_.member_id;
-    // A member that is down cannot clear its alarm.
-    if (all_have_room && node.leader == node.self && id != options_.member_id) {
-      const Membership membership = state_->membership();
-      if ((membership.Find(id) != nullptr && !options_.is_connected(id)) ||
-          std::ranges::count(membership.removed, id) > 0)
-        Publish(id, false, now);
-    }
+    // An absent member cannot clear its alarm.
+    if (node.leader == node.self && id != options_.member_id && quota_->HasSpaceAgain() &&
+        options_.is_absent(id))
+      Publish(id, false, now);
   }
-  NoteRaised(raised, node.quorum_lacks_room);
+  NoteRaised(raised);
   if (!raised && node.quorum_lacks_room && node.leader != raft::kNobody) {
     was_for_disk_ = true;
     Publish(options_.member_id, true, now);
@@ -81,7 +77,7 @@ void NoSpaceAlarm::WarnOfQuota(base::TimePoint now) {
   LOG(WARNING) << "quota nearly used percent=" << percent << QuotaFacts(*state_, *quota_);
 }
 
-void NoSpaceAlarm::NoteRaised(bool raised, bool for_disk) {
+void NoSpaceAlarm::NoteRaised(bool raised) {
   is_inherited_ &= raised;
   const bool is_own = raised && (is_inherited_ || was_for_disk_ || quota_->alarm_is_ours());
   if (is_own && !has_file_) has_file_ = base::PosixFileSystem().Open(options_.own_path, true).ok();
@@ -90,7 +86,7 @@ void NoSpaceAlarm::NoteRaised(bool raised, bool for_disk) {
   LOG_IF(INFO, !raised) << "NOSPACE alarm cleared";
   LOG_IF(WARNING, raised)
       << "NOSPACE alarm raised effect=\"no member of the cluster accepts puts\""
-      << (for_disk
+      << (was_for_disk_ && quota_->HasSpaceAgain()
               ? " cause=\"the disk is nearly full, and the other members are no quorum with room\""
               : QuotaFacts(*state_, *quota_));
 }

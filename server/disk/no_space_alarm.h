@@ -3,8 +3,8 @@
 // no_space_alarm.h: the NOSPACE alarm, and the warnings that come before it.
 //
 // This member raises the alarm if its disk is nearly full and the others are no quorum with room.
-// SpaceGate raises it for the quota. This class clears both kinds when their cause has gone. It
-// does not clear an alarm that a client has raised.
+// SpaceGate raises it for the quota. This class clears both kinds when their cause has gone. An
+// alarm that a client has raised stays, unless it looks like one of these.
 //
 // Threads: one, which may wait for the disk.
 
@@ -27,9 +27,10 @@ struct NoSpaceAlarmOptions {
   base::Duration request_timeout;
   // A file that exists while the alarm is this member's own, so that a restart keeps that fact.
   std::string own_path;
-  // The file could be missing, because the disk was full.
+  // The last boot had a full disk, so it may have failed to create that file.
   bool may_be_own = false;
-  std::function<bool(uint64_t member_id)> is_connected;
+  // Asked on the leader: whether that member is down or has stepped back.
+  std::function<bool(uint64_t member_id)> is_absent;
 };
 
 class NoSpaceAlarm {
@@ -43,7 +44,7 @@ class NoSpaceAlarm {
 
  private:
   void WarnOfQuota(base::TimePoint now);
-  void NoteRaised(bool raised, bool for_disk);
+  void NoteRaised(bool raised);
   // Proposes to raise or clear the alarm of that member.
   void Publish(uint64_t member_id, bool active, base::TimePoint now);
 

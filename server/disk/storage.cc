@@ -232,6 +232,7 @@ absl::Status Storage::StartMember() {
   if (mark.ok()) {
     shown = *std::move(mark);
     start.shown = shown->position();
+    // Before the replay removes entries from the tail.
     RETURN_IF_ERROR(RaiseFormatFor(start.tail));
     raft::ReplayShown(machine.get(), &start);
   }

@@ -37,6 +37,11 @@ void PrepareSegment(Storage* storage) {
                                << base::Quoted(spare.message());
 }
 
+// Unlike NodeStatus::steps_back, this stays true during an election.
+bool TakesNoEntries(const raft::NodeStatus& status) {
+  return status.room == raft::DiskRoom::kFull && !status.quorum_lacks_room;
+}
+
 // True if the log costs more than a new snapshot, or takes space that the voters may need.
 bool IsLogLong(const Storage& storage, uint64_t min_free_bytes) {
   constexpr uint64_t kShortLogBytes = 1 << 30;
@@ -88,7 +93,7 @@ base::Duration Upkeep::Once(base::TimePoint now) {
   // Calls that wait for a compaction must end in time, even if the state is lost.
   compactions_->EndFinished(storage_->machine->dropped_to(), now);
   // A lost state needs no upkeep. On a full disk, a flush would end the process.
-  if (storage_->machine->lost() || node_->status().steps_back) return kPause;
+  if (storage_->machine->lost() || TakesNoEntries(node_->status())) return kPause;
   const auto more = storage_->machine->CompactStep(kCompactStepRecords);
   LOG_IF(ERROR, !more.ok()) << "compaction failed error=" << base::Quoted(more.status().message());
   storage_->machine->SettleIfDue();
@@ -112,13 +117,13 @@ base::Duration Upkeep::CheckSpace(base::TimePoint now) {
   LOG_IF_EVERY_N(WARNING, !checked.ok(), 200)
       << "free space unknown error=" << base::Quoted(checked.message());
   if (space_->room() != before) node_->Report(raft::DiskChecked{space_->room()});
-  const bool steps_back = node_->status().steps_back;
+  const bool steps_back = TakesNoEntries(node_->status());
   if (std::exchange(steps_back_, steps_back) != steps_back && steps_back) {
     LOG(WARNING)
         << "member steps back cause=\"its disk is full\" effect=\"it serves no clients and "
            "takes no entries until it has room. The other members go on\"";
   }
-  if (state_is_current_ && !storage_->machine->lost()) alarm_->Update(now);
+  if (state_is_current_ && !steps_back && !storage_->machine->lost()) alarm_->Update(now);
   return kSpaceLookInterval;
 }
 

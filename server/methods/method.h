@@ -82,7 +82,7 @@ struct Method {
   // An operator needs it when the quorum is lost. So it accepts a provisional token
   // (server/auth/tokens.h) by what this member knows, and is never sent to another member.
   bool for_emergencies = false;
-  // True for a request that a member without a leader serves. It gets no bytes for a stream.
+  // Whether a member without a leader can serve this request. For a stream, `request` is empty.
   bool (*needs_no_leader)(const std::string& request) = nullptr;
   // A refused caller gets the code Unknown, as from etcd's locks and elections.
   bool hides_refusal_code = false;

@@ -2,6 +2,7 @@
 
 #include "server/parts/local_member.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <future>
 #include <optional>
@@ -111,7 +112,7 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
       space(WatchedSpace(config, *storage)),
       alarm({storage->identity().member_id(), config.RequestTimeout(),
              storage->directory->log() + "/own-alarm", !space.has_reserve(),
-             [this](uint64_t id) { return peers.ConnectedSince(id).has_value(); }},
+             std::bind_front(&LocalMember::IsAbsent, this)},
             &replica, &state, &quota),
       upkeep(config, storage.get(), &node, &space, &alarm, &compactions),
       introductions(&replica, &state, &changer, &peers, &clock, &dialer,
@@ -209,6 +210,13 @@ absl::Status LocalMember::AcceptSnapshot(base::Format format) {
   if (known.ok()) return storage->directory->RaiseFormat(format);
   EndBecause(std::string(known.message()));
   return known;
+}
+
+bool LocalMember::IsAbsent(uint64_t member) const {
+  const Membership membership = state.membership();
+  if (membership.Find(member) == nullptr) return membership.removed.contains(member);
+  return !peers.ConnectedSince(member) ||
+         std::ranges::count(node.details().stepped_back, raft::NodeId(member)) > 0;
 }
 
 absl::StatusOr<PeerAddress> LocalMember::FindPeer(raft::NodeId peer) const {

@@ -130,6 +130,7 @@ class LocalMember {
   // directory ahead of the data in it.
   void BookEntries(std::span<const raft::EntryRef> entries);
   absl::Status AcceptSnapshot(base::Format format);
+  bool IsAbsent(uint64_t member) const;
   absl::StatusOr<PeerAddress> FindPeer(raft::NodeId peer) const;
   PeerTransport::Hooks TransportHooks();
   MemberKeeper::Parts KeeperParts();

@@ -148,7 +148,7 @@ void WatchHub::Stop() {
 bool WatchHub::Turn(base::TimePoint now) {
   now_ = now;
   std::vector<ChangeBatch> batches;
-  // AwaitNewest may have ended at once.
+  // A request may put the answer of AwaitNewest into the inbox, for the next turn.
   bool had_requests = false;
   for (Item& item : inbox_.TakeNow()) {
     had_requests |=

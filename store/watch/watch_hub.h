@@ -182,8 +182,8 @@ class WatchHub final : public ChangeObserver, private WatchFanout::Output {
   void CatchUp();
   void ListNext();
 
-  // Serves the waiting requests in order, as far as the state is new enough for them. It is so for
-  // the first `covered`, whose watches begin after `revision` at the latest.
+  // Serves the waiting requests in order, until one needs AwaitNewest. The first `covered` have had
+  // it, and their watches begin no later than `revision` + 1.
   void ServeWaiting(const std::shared_ptr<WatchStream>& stream, size_t covered, int64_t revision);
   void Serve(WatchStream* stream, const etcdserverpb::WatchRequest& request, int64_t revision_max);
   void Create(WatchStream* stream, const etcdserverpb::WatchCreateRequest& request,

@@ -59,7 +59,7 @@ constexpr Canary kCanaries[] = {
     {"start-forgets-shown", "-", "a member serves before it has applied its log again"},
     {"watch-begins-in-the-past", "watch", "a new watch on a member that lags gets old events"},
     {"full-disk-never-spared", "-", "one full disk raises the alarm"},
-    {"full-disk-always-spared", "-",
+    {"full-disk-counts-the-dead", "-",
      "a member with a full disk steps back although the quorum needs it"},
     {"disk-error-ignored", "F1", "a member continues after a failed write or sync"},
     {"ack-before-fsync", "F2", "a follower acknowledges entries before they are durable"},
@@ -122,13 +122,13 @@ constexpr Canary kCanaries[] = {
 
 // The bugs that are found within a few seeds. A test searches for them at every change.
 constexpr const char* kQuick[] = {
-    "meta-not-synced",         "ack-before-fsync",         "one-voter-not-asked",
-    "read-before-applied",     "forward-taken-twice",      "idle-digests-not-compared",
-    "late-read-index-dropped", "lease-ages-in-outage",     "lease-gets-no-grace",
-    "lease-renewed-by-outage", "lease-graces-add-up",      "slow-hand-over-to-any-disk",
-    "slow-votes-time-out",     "slow-timers-fixed",        "txn-not-checked",
-    "start-forgets-shown",     "watch-begins-in-the-past", "full-disk-never-spared",
-    "full-disk-always-spared"};
+    "meta-not-synced",          "ack-before-fsync",         "one-voter-not-asked",
+    "read-before-applied",      "forward-taken-twice",      "idle-digests-not-compared",
+    "late-read-index-dropped",  "lease-ages-in-outage",     "lease-gets-no-grace",
+    "lease-renewed-by-outage",  "lease-graces-add-up",      "slow-hand-over-to-any-disk",
+    "slow-votes-time-out",      "slow-timers-fixed",        "txn-not-checked",
+    "start-forgets-shown",      "watch-begins-in-the-past", "full-disk-never-spared",
+    "full-disk-counts-the-dead"};
 
 // Seeds are run in groups of this size, so that the search ends soon after a bug is found.
 constexpr uint64_t kStep = 32;

@@ -147,7 +147,8 @@ func (d *Disk) WaitForSpare() error {
 	return fmt.Errorf("no spare log segment on %s", d.Path)
 }
 
-// Fill writes a file that leaves about `free` bytes on the disk.
+// Fill writes a file that leaves about `free` bytes on the disk. It does not take the reserve that a
+// member frees meanwhile.
 func (d *Disk) Fill(free int64) error {
 	const step = 64 << 10
 	filler := filepath.Join(d.Path, "filler")
@@ -159,7 +160,7 @@ func (d *Disk) Fill(free int64) error {
 		return err
 	}
 	defer file.Close()
-	for {
+	for range 5 << 20 / step {
 		now, err := d.Free()
 		if err != nil || now <= free {
 			return err
@@ -175,6 +176,7 @@ func (d *Disk) Fill(free int64) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // Empty deletes the file of Fill.

@@ -96,6 +96,52 @@ func TestAFullDisk(t *testing.T) {
 	d.whole()
 }
 
+// The full member raises the alarm while another one is down, and steps back again when that returns.
+func TestTheAlarmOfAMemberThatHasSteppedBackIsCleared(t *testing.T) {
+	d, rig := onDisks(t)
+	absent := d.follower()
+	must.Succeed(d.t, absent.Stop())
+	full := d.follower()
+	must.Succeed(d.t, rig.disks[slices.Index(d.Members, full)].Fill(0))
+	d.said(full, `NOSPACE alarm raised`)
+	must.Succeed(d.t, absent.Restart())
+	must.Succeed(d.t, untilDone(within(t, wholeWithin), func(ctx context.Context) error {
+		_, err := absent.ClientFor(t).Put(ctx, "key", "value")
+		return err
+	}))
+}
+
+// The missed writes do not fit on the full disk. A backup from that member would lack them.
+func TestAFullMemberThatHasMissedMuchStaysBack(t *testing.T) {
+	d, rig := onDisks(t)
+	full := d.follower()
+	must.Succeed(t, rig.disks[slices.Index(d.Members, full)].Fill(0))
+	d.said(full, `member steps back`)
+	ctx, leader := within(t, wholeWithin), d.leader()
+	client := leader.ClientFor(t)
+	for range 140 { // more than the two segments that the log has ready
+		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "large", strings.Repeat("x", 1<<20)))
+	}
+	if _, err := full.ClientFor(t).SnapshotWithVersion(ctx); !strings.Contains(fmt.Sprint(err), "disk") {
+		t.Errorf("a backup from the full member: %v", err)
+	}
+	must.Succeed(t, leader.Stop())
+	for _, other := range d.Members {
+		if other != full && other != leader {
+			// Only the full member could commit this write.
+			_, _ = other.ClientFor(t).Delete(within(t, 8*time.Second), "nothing")
+		}
+	}
+	must.Succeed(t, leader.Restart())
+	must.Succeed(t, untilDone(within(t, wholeWithin), func(ctx context.Context) error {
+		_, err := leader.ClientFor(t).Put(ctx, "key", "value")
+		return err
+	}))
+	if !full.Running() {
+		t.Error("the full member has ended")
+	}
+}
+
 // Compact, delete, compact: the way out of NOSPACE. Small values must be copied for that.
 func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	d, rig := onDisks(t, "--election-timeout=3000") // the large writes must cause no election

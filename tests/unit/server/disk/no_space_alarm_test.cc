@@ -28,7 +28,7 @@ class NoSpaceAlarmTest : public testing::Test {
         NoSpaceAlarmOptions{.member_id = kSelf,
                             .request_timeout = std::chrono::seconds(5),
                             .own_path = directory_ + "/own-alarm",
-                            .is_connected = [this](uint64_t) { return is_connected_; }},
+                            .is_absent = [this](uint64_t) { return is_absent_; }},
         &replica_, &state_, quota_.get());
     RaisedAfter(0);
   }
@@ -85,7 +85,7 @@ class NoSpaceAlarmTest : public testing::Test {
   }
 
   const std::string directory_;
-  bool is_connected_ = true;
+  bool is_absent_ = false;
   LoneClock clock_;
   LoneReplica replica_;
   MachineState state_;
@@ -116,11 +116,10 @@ TEST_F(NoSpaceAlarmTest, DoesNotClearAnAlarmThatItDidNotRaise) {
   EXPECT_EQ(state_.alarms().size(), 2U);
 }
 
-TEST_F(NoSpaceAlarmTest, TheLeaderClearsTheAlarmOfAMemberThatIsDown) {
+TEST_F(NoSpaceAlarmTest, TheLeaderClearsTheAlarmOfAnAbsentMember) {
   Put("a", 950);
   Raise(33);
-  is_connected_ = false;
-  ASSERT_NE(state_.membership().Find(33), nullptr);
+  is_absent_ = true;
   EXPECT_TRUE(RaisedAfter(60));
   Empty();
   EXPECT_FALSE(RaisedAfter(10));
