@@ -85,13 +85,32 @@ absl::Status RaftLogRecovery::Read() {
     }
     return absl::OkStatus();
   }
-  for (size_t i = 0; i < names_.size(); ++i) {
-    ASSIGN_OR_RETURN(const bool complete, ReadSegment(names_[i], i + 1 == names_.size()));
-    if (!complete) break;
+  RETURN_IF_ERROR(ReadSegments());
+  // A copy in two passes keeps segments that the log has released in between. They look damaged.
+  if (!damage_.empty()) {
+    const auto is_covered = [&](const SegmentHeader& header) {
+      return header.base.index <= keep_after_ && keep_after_ != raft::Index{};
+    };
+    ASSIGN_OR_RETURN(const bool has_dropped,
+                     DropSegmentsBefore(is_covered, std::max<size_t>(names_read_, 1)));
+    if (has_dropped) RETURN_IF_ERROR(ReadSegments());
   }
   // Segments that were not read will be renamed or deleted, so their numbers are free.
   if (!map.segments().empty()) next_sequence = map.segments().back()->sequence + 1;
   return newer_;
+}
+
+absl::Status RaftLogRecovery::ReadSegments() {
+  map.Restart({});
+  tail.clear();
+  configurations.clear();
+  damage_.clear();
+  names_read_ = 0;
+  for (size_t i = 0; i < names_.size(); ++i) {
+    ASSIGN_OR_RETURN(const bool complete, ReadSegment(names_[i], i + 1 == names_.size()));
+    if (!complete) break;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RaftLogRecovery::FindNames() {
@@ -102,7 +121,9 @@ absl::Status RaftLogRecovery::FindNames() {
     if (absl::SimpleHexAtoi(name.substr(0, 16), &sequence)) next_sequence = sequence + 1;
   }
   RETURN_IF_ERROR(DropUnfinishedSegment());
-  return DropObsoleteSegments();
+  // Segments before the last restart of the log (RaftLog::Restart) no longer count, damaged or not.
+  return DropSegmentsBefore([](const SegmentHeader& header) { return header.begins_anew; }, 1)
+      .status();
 }
 
 // The header of a segment is synced before its first batch. If the last file has no header and no
@@ -120,21 +141,21 @@ absl::Status RaftLogRecovery::DropUnfinishedSegment() {
   return absl::OkStatus();
 }
 
-// Segments before the last restart of the log (RaftLog::Restart) no longer count, damaged or not.
-absl::Status RaftLogRecovery::DropObsoleteSegments() {
-  for (size_t i = names_.size(); i-- > 1;) {
+absl::StatusOr<bool> RaftLogRecovery::DropSegmentsBefore(
+    absl::FunctionRef<bool(const SegmentHeader&)> fits, size_t least) {
+  for (size_t i = names_.size(); i-- > least;) {
     const std::string path = absl::StrCat(directory_, "/", names_[i]);
     ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, false));
     const absl::StatusOr<std::string> bytes = file->ReadAt(0, kSectorBytes);
     if (!bytes.ok()) continue;
     const std::optional<SegmentHeader> header = DecodeHeader(*bytes);
-    if (!header || !header->begins_anew) continue;
+    if (!header || !fits(*header)) continue;
     const auto first = names_.begin() + static_cast<ptrdiff_t>(i);
     obsolete_.insert(obsolete_.end(), names_.begin(), first);
     names_.erase(names_.begin(), first);
-    break;
+    return true;
   }
-  return absl::OkStatus();
+  return false;
 }
 
 absl::StatusOr<bool> RaftLogRecovery::ReadSegment(const std::string& name, bool is_last) {

@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/file.h"
 #include "raft/core/configuration.h"
@@ -40,7 +41,9 @@ absl::Status CheckNoNewerSegment(base::FileSystem* files, const std::string& dir
 
 class RaftLogRecovery {
  public:
-  // Entries after `keep_after` are kept in memory. `must_exist`: a log was created here before.
+  // Entries after `keep_after` are kept in memory. The caller needs no others, so a segment that
+  // has only such entries may be incomplete or missing. `must_exist`: a log was created here
+  // before.
   RaftLogRecovery(base::FileSystem* files, std::string directory, raft::Index keep_after,
                   bool must_exist)
       : files_(files),
@@ -70,7 +73,10 @@ class RaftLogRecovery {
  private:
   absl::Status FindNames();
   absl::Status DropUnfinishedSegment();
-  absl::Status DropObsoleteSegments();
+  // Drops the segments before the last one whose header fits. Returns false if there are none.
+  absl::StatusOr<bool> DropSegmentsBefore(
+      absl::FunctionRef<bool(const raft_log_format::SegmentHeader&)> fits, size_t least);
+  absl::Status ReadSegments();
   // False if reading must end here.
   absl::StatusOr<bool> ReadSegment(const std::string& name, bool is_last);
   bool ReadBatches(std::string_view bytes, bool is_last);

@@ -9,6 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "store/log/raft_log_format.h"
+#include "store/log/raft_log_recovery.h"
 #include "tests/unit/store/log/raft_log_fixture.h"
 
 namespace store {
@@ -174,6 +175,19 @@ TEST_F(RaftLogDamageTest, AMissingSegment) {
   AppendNumbered(1, 6);
   ASSERT_TRUE(files_.Remove("log/0000000000000003.log").ok());
   ExpectCutAt(2, "a segment before this one is missing");
+}
+
+TEST_F(RaftLogDamageTest, AGapIsNoDamageIfTheStateHasAllEntriesBeforeIt) {
+  segment_bytes_ = 1024;
+  Open();
+  AppendNumbered(1, 6);
+  ASSERT_TRUE(files_.Remove("log/0000000000000003.log").ok());
+  for (uint64_t applied = 1; applied <= 6; ++applied) {
+    RaftLogRecovery recovery(&files_, "log", Index(applied), /*must_exist=*/true);
+    ASSERT_TRUE(recovery.Read().ok());
+    EXPECT_EQ(recovery.damage().empty(), applied >= 3) << applied;
+    EXPECT_EQ(recovery.tail.size(), applied >= 3 ? 6 - applied : 2 - applied) << applied;
+  }
 }
 
 TEST_F(RaftLogDamageTest, AWrongHeaderInTheMiddle) {
