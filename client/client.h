@@ -42,6 +42,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
+#include "proto/inspect.pb.h"
 #include "proto/limits.pb.h"
 #include "proto/policy.pb.h"
 #include "proto/sign_on.pb.h"
@@ -295,6 +296,9 @@ class Client {
   absl::StatusOr<datum::format::FormatStatusResponse> ClusterStatus() const;
   // Raises the format. Errors: FailedPrecondition while a member is older or not connected.
   absl::StatusOr<datum::format::UpgradeResponse> ClusterUpgrade() const;
+
+  // All members as this one sees them. It needs no quorum.
+  absl::StatusOr<datum::inspect::InspectResponse> Inspect(std::string_view endpoint) const;
 
   // The archive and the standby (proto/archive.proto).
   absl::StatusOr<datum::archive::StatusResponse> ArchiveStatus() const;

@@ -172,6 +172,11 @@ absl::StatusOr<datum::format::UpgradeResponse> Client::ClusterUpgrade() const {
                            datum::format::UpgradeRequest());
 }
 
+absl::StatusOr<datum::inspect::InspectResponse> Client::Inspect(std::string_view endpoint) const {
+  return connections_->AskOn(endpoint, &Endpoint::inspection,
+                             &datum::inspect::Inspection::Stub::Inspect, {});
+}
+
 absl::StatusOr<datum::archive::StatusResponse> Client::ArchiveStatus() const {
   return connections_->Ask(Repeat::kFreely, &Endpoint::archive,
                            &datum::archive::Archive::Stub::Status, datum::archive::StatusRequest());

@@ -141,6 +141,7 @@ absl::Status Connections::Open() {
     endpoint.proposals = datum::policy::Proposals::NewStub(channel);
     endpoint.rollouts = datum::policy::Rollouts::NewStub(channel);
     endpoint.format = datum::format::ClusterFormat::NewStub(channel);
+    endpoint.inspection = datum::inspect::Inspection::NewStub(channel);
     endpoint.archive = datum::archive::Archive::NewStub(channel);
     endpoint.applications = datum::applications::Applications::NewStub(channel);
     endpoint.channel = std::move(channel);

@@ -33,6 +33,7 @@
 #include "proto/etcd/rpc.grpc.pb.h"
 #include "proto/etcd/v3election.grpc.pb.h"
 #include "proto/etcd/v3lock.grpc.pb.h"
+#include "proto/inspect.grpc.pb.h"
 #include "proto/limits.grpc.pb.h"
 #include "proto/policy.grpc.pb.h"
 #include "proto/sign_on.grpc.pb.h"
@@ -68,6 +69,7 @@ struct Endpoint {
   std::unique_ptr<datum::policy::Proposals::Stub> proposals;
   std::unique_ptr<datum::policy::Rollouts::Stub> rollouts;
   std::unique_ptr<datum::format::ClusterFormat::Stub> format;
+  std::unique_ptr<datum::inspect::Inspection::Stub> inspection;
   std::unique_ptr<datum::archive::Archive::Stub> archive;
   std::unique_ptr<datum::applications::Applications::Stub> applications;
 };

@@ -12,6 +12,7 @@
 #include "base/pause.h"
 #include "base/status.h"
 #include "glog/logging.h"
+#include "server/api/inspect_method.h"
 #include "server/app_options.h"
 #include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
@@ -19,10 +20,12 @@
 #include "server/console/assets.h"
 #include "server/console/page.h"
 #include "server/disk/newer_data.h"
+#include "server/inspect_port.h"
 #include "server/joining_port.h"
 #include "server/member_health.h"
 #include "server/metrics/debug_vars.h"
 #include "server/parts/metrics_parts.h"
+#include "server/start/host/dry_run.h"
 #include "server/start/host/start.h"
 #include "server/takeover/preparation.h"
 #include "server/takeover/standings.h"
@@ -108,6 +111,10 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   // The parts have taken what they need of it, and the log's tail can be large.
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
+  calls_.registry.AddUnary(kInspectMethod,
+                           [this](const rpc::Call&, const std::string&, rpc::UnaryDone done) {
+                             history_.Inspect(std::move(done));
+                           });
   calls_.Seal();
   RegisterStanding(&member_.peer_registry, [this] {
     const PeerIdentity& self = member_.peers.identity();
@@ -152,22 +159,29 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   }
   ASSIGN_OR_RETURN(ArchiveStores stores, ArchiveStores::Open(config));
   Listeners::Reserved reserved;
-  const auto show = [&](const start::Decision& decision) {
+  const start::Surroundings around = {
+      config, tls, &clock, stores.of_member().get(), signals.stop_asked, signals.takes_over};
+  InspectPort inspect_port(&around);
+  const auto show = [&](const start::Decision& decision, const start::Facts& facts,
+                        const auto& users) {
+    if (decision.action == start::Action::kWait) reserved = nullptr;
+    inspect_port.Follow(decision, facts, users);
     // A refused gRPC client pauses for a second or more. But one that waits tries no other member.
     if (decision.opens_alone && reserved == nullptr) reserved = Listeners::Reserve(config, tls);
     if (!decision.opens_alone && decision.action != start::Action::kOpen) reserved = nullptr;
     if (joining_port != nullptr)
       joining_port->Show(decision.waits_for_restarts, decision.notes.has_rival());
   };
-  ASSIGN_OR_RETURN(start::Started started,
-                   start::RunStart({config, tls, &clock, stores.of_member().get(),
-                                    signals.stop_asked, signals.takes_over},
-                                   show));
+  ASSIGN_OR_RETURN(start::Started started, start::RunStart(around, show));
   ASSIGN_OR_RETURN(auto archive, PrepareArchive(std::move(stores), started.is_standby, &config,
                                                 signals.stop_asked));
-  ASSIGN_OR_RETURN(auto storage, Storage::Open(config));
+  auto opened = Storage::Open(config);
+  if (!opened.ok())
+    return started.is_standby ? opened.status()
+                              : start::WithAdvice(around, started.facts, opened.status());
+  std::unique_ptr<Storage> storage = *std::move(opened);
   // A restored cluster gets the newest format also if its first member restarts before others join.
-  const store::Ancestry& ancestry = started.notes.roster().ancestry();
+  const store::Ancestry& ancestry = started.facts.roster().ancestry();
   storage->began_cluster |= ancestry.voters_awaited() > 0 && ancestry.id() == 0;
   KeepEtcdOut(config.data_dir);
   // All entries in the log of a standby are committed.
@@ -182,7 +196,7 @@ absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
   const std::function<bool()> stop_asked = signals.stop_asked;
   std::unique_ptr<App> app(new App(config, std::move(storage), tls, tokens, issuers,
                                    std::move(audit_log), std::move(archive),
-                                   std::move(started.notes), std::move(signals)));
+                                   std::move(started.facts.directory.notes), std::move(signals)));
   app->etcd_lock_ = std::move(started.etcd_lock);
   RETURN_IF_ERROR(app->StartArchiving(stop_asked));
   if (app->archiving_.restarts()) return app;

@@ -130,6 +130,13 @@ class Client::Line {
     Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
     if (request.decompresses) Set(CURLOPT_ACCEPT_ENCODING, "identity");
     if (!request.may_use_proxy) Set(CURLOPT_PROXY, "");
+    if (!request.certificate_file.empty()) Set(CURLOPT_SSLCERT, request.certificate_file.c_str());
+    if (!request.key_file.empty()) Set(CURLOPT_SSLKEY, request.key_file.c_str());
+    if (request.accepts_any_server) {
+      Set(CURLOPT_SSL_VERIFYPEER, 0L);
+      Set(CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+    if (!request.unix_socket.empty()) Set(CURLOPT_UNIX_SOCKET_PATH, request.unix_socket.c_str());
     if (request.method == "PUT" || request.method == "POST") {
       Set<curl_off_t>(CURLOPT_POSTFIELDSIZE_LARGE, request.body.size());
       // With a null pointer, libcurl would read standard input.

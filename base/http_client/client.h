@@ -40,6 +40,12 @@ struct Request {
   // For PUT and POST.
   std::string_view body;
   std::optional<Signature> signature;
+  // The client's certificate and its key, if the server asks for them.
+  std::string certificate_file;
+  std::string key_file;
+  bool accepts_any_server = false;
+  // If set, the request goes to this socket file.
+  std::string unix_socket;
   bool may_use_proxy = true;
   // For gateways that compress without being asked.
   bool decompresses = false;

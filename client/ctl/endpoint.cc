@@ -12,6 +12,7 @@
 #include "client/ctl/command.h"
 #include "client/ctl/text.h"
 #include "client/request.h"
+#include "server/disk/etcd_directory.h"
 
 namespace client {
 namespace {
@@ -141,6 +142,12 @@ Exit RunAlarm(Command* command) {
 }
 
 Exit RunDefrag(Command* command) {
+  if (const std::string& path = command->arguments.snapshot.data_dir; !path.empty()) {
+    if (!server::HasLogOrState(server::DataFolderOf(path)))
+      return absl::FailedPreconditionError(path + " is not the data directory of a Datum member");
+    std::cout << "Datum frees its space by itself. Nothing was changed\n";
+    return kDone;
+  }
   RETURN_IF_ERROR(FindEndpoints(command));
   const base::SystemClock clock;
   int code = kDone;

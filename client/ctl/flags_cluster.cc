@@ -86,6 +86,8 @@ void AddMaintenanceVerbs(CLI::App* app, Arguments* arguments) {
   CLI::App* defrag = AddVerb(app, "defrag", "Defragments each endpoint. Only etcd needs this",
                              {RunDefrag}, arguments);
   defrag->add_flag("--cluster", arguments->whole_cluster, kWholeCluster);
+  defrag->add_option("--data-dir", arguments->snapshot.data_dir,
+                     "as in etcdutl: a stopped member instead of an endpoint");
   CLI::App* alarm = AddGroup(app, "alarm", "Lists or clears alarms");
   AddVerb(alarm, "list", "Lists the active alarms", {RunAlarm, kNoTable, Verb::kAlarmList},
           arguments);

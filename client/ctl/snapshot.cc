@@ -20,6 +20,7 @@
 #include "server/backups/backup_output.h"
 #include "server/backups/restore.h"
 #include "server/backups/stopped_member.h"
+#include "server/disk/etcd_directory.h"
 
 namespace client {
 namespace {
@@ -32,10 +33,11 @@ std::ostream& ReportSaved(const server::BackupTarget& target) {
 
 Exit SaveDirectory(const std::string& data_dir, const server::BackupTarget& target) {
   FileProgress progress("snapshot save");
-  const auto saved =
-      server::SaveStoppedMember(data_dir, target, [&](uint64_t bytes, uint64_t all_bytes) {
-        if (all_bytes >= kShownBytesMin) progress.Update(bytes, all_bytes);
-      });
+  const auto saved = server::SaveStoppedMember(server::DataFolderOf(data_dir), target,
+                                               [&](uint64_t bytes, uint64_t all_bytes) {
+                                                 if (all_bytes >= kShownBytesMin)
+                                                   progress.Update(bytes, all_bytes);
+                                               });
   progress.Finish();
   if (!saved.ok()) return Fail(saved.status(), kFailed);
   ReportSaved(target) << "Term " << saved->term << ", index " << saved->index << ", revision "
@@ -151,6 +153,7 @@ absl::StatusOr<server::RestoreOptions> RestoreOptionsOf(const SnapshotArguments&
   options.snapshot = wanted.file;
   options.name = wanted.name;
   options.data_dir = wanted.data_dir;
+  options.only_member_folder = true;
   options.initial_advertise_peer_urls = wanted.peer_urls;
   options.initial_cluster = wanted.initial_cluster;
   if (options.initial_cluster.empty()) {

@@ -220,7 +220,7 @@ class ServerImpl final : public Server {
                                              std::string bytes, Protocol protocol) {
           on->greetings.Remove(greeting, &on->loop);
           on->accounts_of_greetings.erase(greeting);
-          if (protocol == Protocol::kHttp2 && !is_spare) {
+          if (protocol == Protocol::kHttp2 && !is_spare && !state_.options.refuses_http2) {
             return HoldHttp2(on, &from, std::move(socket), account, std::move(bytes));
           }
           if (protocol == Protocol::kHttp1 && from.http && (!is_spare || IsProbe(bytes))) {

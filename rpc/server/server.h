@@ -93,6 +93,8 @@ struct ServerOptions {
   // after Call::SendAway (waiting_room.h).
   std::function<bool()> is_behind = [] { return false; };
   base::Duration first_hold{};
+  // Such connections are closed, so that gRPC's clients treat the server as one that is down.
+  bool refuses_http2 = false;
   // Beyond the limits, a few more connections may each GET a path that begins with one of these.
   std::vector<std::string> probe_paths;
 };

@@ -18,6 +18,7 @@
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/lost_promises.h"
+#include "server/disk/member_folder.h"
 #include "server/disk/trail_file.h"
 #include "store/format/datum.h"
 #include "store/format/keys.h"
@@ -55,10 +56,13 @@ absl::Status ReadCopy(Copy* copy) {
     return absl::DataLossError("its restore was not finished");
   ASSIGN_OR_RETURN(const auto machine, OpenStoppedMember(copy->path, *work, &copy->damage));
   copy->revision = machine->revision();
+  copy->users = machine->auth();
+  copy->has_authentication = machine->auth_enabled();
   copy->term = machine->applied().term.value();
   copy->index = machine->applied().index.value();
   for (const store::Member& member : machine->membership().members) {
     if (!member.data_dir_uuid().empty()) copy->directories.push_back(member.data_dir_uuid());
+    if (!member.is_learner()) copy->voters.push_back(member.name());
   }
   return machine->WithView([&](const std::shared_ptr<const store::View>& view) {
     ASSIGN_OR_RETURN(const store::Ancestry recorded, store::ReadAncestry(*view->reader));
@@ -83,15 +87,21 @@ bool AreOneHistory(const Copy& a, const Copy& b) {
 
 }  // namespace
 
+Copy CopyIn(const std::string& data_dir) {
+  Copy copy{data_dir};
+  copy.read = ReadCopy(&copy);
+  return copy;
+}
+
 absl::StatusOr<std::vector<Copy>> FindCopies(const std::string& data_dir) {
   RETURN_IF_ERROR(base::PosixFileSystem().List(data_dir).status());
   const std::vector<std::string> names = NamesIn(data_dir);
   std::vector<Copy> copies;
-  if (std::ranges::any_of(OwnData(data_dir), [](const std::string& name) {
-        return name == "log" || name.starts_with("state-");
-      })) {
-    Copy& copy = copies.emplace_back(Copy{data_dir});
-    copy.read = ReadCopy(&copy);
+  if (HasLogOrState(data_dir)) copies.push_back(CopyIn(data_dir));
+  if (const auto folder = MemberFolder::Read(data_dir);
+      folder.ok() && folder->kind == MemberFolder::Kind::kRestored) {
+    copies.push_back(CopyIn(folder->restored()));
+    if (copies.size() == 1) copies[0].path = data_dir;
   }
   for (const std::string& name : names) {
     const std::filesystem::path path = std::filesystem::path(data_dir) / name;

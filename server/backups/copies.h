@@ -7,12 +7,17 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "store/ancestry/ancestry.h"
 #include "store/ancestry/trail.h"
+
+namespace store {
+struct AuthView;
+}
 
 namespace server {
 
@@ -34,9 +39,16 @@ struct Copy {
   int64_t time_ms = 0;
   // The uuids of the directories of its cluster.
   std::vector<std::string> directories;
+  // The names of its cluster's voters.
+  std::vector<std::string> voters;
+  bool has_authentication = false;
+  std::shared_ptr<const store::AuthView> users;
   // See SavedMember.
   std::string damage;
 };
+
+// Only the member in that directory.
+Copy CopyIn(const std::string& data_dir);
 
 // The member in that directory, and those that are set aside there. It changes no file.
 // The files of a member that serves may change meanwhile, and then look damaged.

@@ -26,6 +26,7 @@
 #include "server/disk/directory_format.h"
 #include "server/disk/etcd_directory.h"
 #include "server/disk/first_files.h"
+#include "server/disk/member_folder.h"
 #include "store/backup/new_cluster.h"
 #include "store/backup/state_bucket.h"
 #include "store/bolt/bolt_reader.h"
@@ -50,6 +51,12 @@ absl::StatusOr<uint64_t> FileBytes(const std::string& path) {
 // Returns the size of the database in the file. It needs a hash behind it, unless `skip` is set.
 absl::StatusOr<uint64_t> DatabaseBytes(const std::string& path, bool skip) {
   ASSIGN_OR_RETURN(const uint64_t bytes, FileBytes(path));
+  if (IsPlaceholder(path)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        path,
+        " is Datum's placeholder, and has no data. `datumctl snapshot save --data-dir=DIR FILE` "
+        "saves a stopped member"));
+  }
   const bool has_hash = bytes % kBlockBytes == base::kSha256Bytes;
   if (!has_hash) {
     if (skip && bytes % kBlockBytes == 0) return bytes;
@@ -112,16 +119,14 @@ absl::Status RemoveUnfinished(const std::string& data_dir) {
   return absl::OkStatus();
 }
 
-// Returns an error unless the directory is empty, or is the data directory of the etcd member whose
-// database is `snapshot`.
-absl::Status CheckTargetDirectory(const std::string& data_dir, const std::string& snapshot) {
-  if (NamesIn(data_dir).empty()) return absl::OkStatus();
+// True for the data directory of the etcd member whose database is being restored.
+bool IsInPlace(const std::string& data_dir, const std::string& snapshot) {
   std::error_code error;
-  const bool is_the_snapshots =
-      std::filesystem::equivalent(EtcdDatabaseIn(data_dir), snapshot, error);
-  if (is_the_snapshots && !std::filesystem::exists(data_dir + "/meta", error)) {
-    return absl::OkStatus();
-  }
+  return std::filesystem::equivalent(EtcdDatabaseIn(data_dir), snapshot, error) &&
+         !Exists(data_dir + "/meta");
+}
+
+absl::Status NotEmpty(const std::string& data_dir) {
   return absl::FailedPreconditionError(
       absl::StrCat("data directory ", data_dir, " is not empty; nothing was changed"));
 }
@@ -192,7 +197,8 @@ absl::StatusOr<InitialCluster> Prepare(const RestoreOptions& options) {
   RETURN_IF_ERROR(config.Validate());
   ASSIGN_OR_RETURN(InitialCluster cluster, ComputeInitialCluster(config));
   RETURN_IF_ERROR(RemoveUnfinished(config.data_dir));
-  RETURN_IF_ERROR(CheckTargetDirectory(config.data_dir, options.snapshot));
+  if (!NamesIn(config.data_dir).empty() && !IsInPlace(config.data_dir, options.snapshot))
+    return NotEmpty(config.data_dir);
   return cluster;
 }
 
@@ -214,6 +220,46 @@ absl::StatusOr<Restored> BuildOrRemove(const RestoreOptions& options, const Init
   return Restored{config.data_dir, *imported};
 }
 
+bool NeedsMemberFolder(const RestoreOptions& options) {
+  const std::string data_dir = ConfigOf(options).data_dir;
+  return options.only_member_folder && !IsInPlace(data_dir, options.snapshot) &&
+         !Exists(absl::StrCat(data_dir, "/", kUnfinishedRestore));
+}
+
+absl::StatusOr<Restored> InMemberFolder(
+    RestoreOptions options,
+    absl::FunctionRef<absl::StatusOr<Restored>(const RestoreOptions&)> restore) {
+  const std::string data_dir = ConfigOf(options).data_dir;
+  const MemberFolder folder{data_dir + "/member"};
+  const bool is_repeated = Exists(folder.restoring());
+  const bool is_wiped = !Exists(folder.path) && Exists(absl::StrCat(data_dir, "/", kMemberMark));
+  if (!NamesIn(data_dir).empty() && !is_repeated && !is_wiped) return NotEmpty(data_dir);
+  if (DataDir::IsInUse(data_dir) || DataDir::IsInUse(folder.restoring()))
+    return absl::UnavailableError(absl::StrCat("data directory ", data_dir, " is in use"));
+  const bool existed = Exists(data_dir);
+  options.data_dir = folder.restoring();
+  options.only_member_folder = false;
+  const auto fill = [&]() -> absl::StatusOr<Restored> {
+    // The folder itself stays, because it keeps a server from starting.
+    for (const std::string& name : NamesIn(options.data_dir))
+      DataDir::RemoveAll(absl::StrCat(options.data_dir, "/", name));
+    RETURN_IF_ERROR(DataDir::Make(options.data_dir));
+    RETURN_IF_ERROR(DataDir::Make(data_dir));
+    DataDir::RemoveAll(folder.database());
+    RETURN_IF_ERROR(WritePlaceholder(data_dir).status());
+    ASSIGN_OR_RETURN(const Restored restored, restore(options));
+    base::PosixFileSystem files;
+    RETURN_IF_ERROR(files.Rename(folder.restoring(), folder.restored()));
+    RETURN_IF_ERROR(files.SyncDirectory(folder.path));
+    return Restored{data_dir, restored.imported};
+  };
+  absl::StatusOr<Restored> restored = fill();
+  // After a wipe, the unfinished folder stays. Otherwise the next start would serve an empty store.
+  if (!restored.ok() && !Exists(absl::StrCat(data_dir, "/", kMemberMark)))
+    DataDir::RemoveAll(existed ? folder.path : data_dir);
+  return restored;
+}
+
 absl::StatusOr<SnapshotStatus> ReadPlainStatus(const std::string& path) {
   SnapshotStatus status;
   ASSIGN_OR_RETURN(status.bytes, FileBytes(path));
@@ -232,11 +278,14 @@ absl::StatusOr<SnapshotStatus> ReadPlainStatus(const std::string& path) {
 }  // namespace
 
 absl::StatusOr<Restored> RestoreState(const RestoreOptions& options, BuildState build) {
+  if (NeedsMemberFolder(options))
+    return InMemberFolder(options, [&](const auto& inner) { return RestoreState(inner, build); });
   ASSIGN_OR_RETURN(const InitialCluster cluster, Prepare(options));
   return BuildOrRemove(options, cluster, build);
 }
 
 absl::StatusOr<Restored> RestoreSnapshot(const RestoreOptions& options) {
+  if (NeedsMemberFolder(options)) return InMemberFolder(options, RestoreSnapshot);
   ASSIGN_OR_RETURN(const InitialCluster cluster, Prepare(options));
   absl::StatusOr<Restored> restored;
   const auto restore = [&](const std::string& plain) {

@@ -31,6 +31,9 @@ struct RestoreOptions {
   // Empty: "<name>.datum". The directory must be empty or missing. It may also be the directory of
   // an etcd member if `snapshot` is its database. The new files are then created beside etcd's.
   std::string data_dir;
+  // Writes only the folder member/, as etcdutl does, so that runbooks can move that folder. The
+  // directory may then also be one whose member/ was removed.
+  bool only_member_folder = false;
   // Like the server's flags with these names.
   std::string initial_cluster;
   std::string initial_cluster_token = "etcd-cluster";

@@ -126,12 +126,6 @@ absl::Status CheckRestore(const Config& config) {
                                               !listed.contains(std::string(named))) {
     return Invalid("restore-from", absl::StrCat(named, " is not in --initial-cluster"));
   }
-  for (const auto& [name, urls] : listed) {
-    if (listed.size() == 1 || MatchesPatterns(config.auto_members, urls)) continue;
-    return Invalid("restore-id", absl::StrCat("the members join the restored one, so "
-                                              "--auto-members must match the URLs of ",
-                                              name));
-  }
   return absl::OkStatus();
 }
 

@@ -136,6 +136,8 @@ struct Config {
   bool remove_unlisted_members = false;
   // The process only prints what it would do.
   bool dry_run = false;
+  // Set by the Helm chart, in DATUM_HELM_RELEASE. Messages then name values instead of flags.
+  std::string helm_release;
   uint64_t max_learners = 1;
   bool learner_serves = false;
   bool public_member_list = false;

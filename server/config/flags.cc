@@ -110,8 +110,30 @@ void ReportUnknownVariables(const Environment& environment, std::vector<std::str
   }
 }
 
+absl::StatusOr<CommandLine> Validated(const std::vector<Setting>& settings) {
+  ASSIGN_OR_RETURN(CommandLine line, ApplySettings(settings));
+  RETURN_IF_ERROR(line.config.Validate());
+  return line;
+}
+
+// `modes` override the file.
+absl::StatusOr<CommandLine> ParseText(const std::string& text, const std::vector<Setting>& modes) {
+  ASSIGN_OR_RETURN(ConfigFile file, ReadConfigFile(text));
+  file.settings.insert(file.settings.end(), modes.begin(), modes.end());
+  absl::StatusOr<CommandLine> line = Validated(file.settings);
+  if (line.ok()) {
+    line->warnings.insert(line->warnings.begin(), file.warnings.begin(), file.warnings.end());
+  } else if (!file.warnings.empty()) {
+    // A misplaced key is a likely cause.
+    return absl::InvalidArgumentError(
+        absl::StrCat(line.status().message(), "\nwarning: ", file.warnings.front()));
+  }
+  return line;
+}
+
 // Reads no more than it takes to see that the file is too large.
-absl::StatusOr<CommandLine> ParseFileAt(const std::string& path) {
+absl::StatusOr<CommandLine> ParseFileAt(const std::string& path,
+                                        const std::vector<Setting>& modes) {
   std::ifstream file(path, std::ios::binary);
   std::string text(kYamlBytesMax + 1, '\0');
   if (!file.is_open() || file.read(text.data(), std::ssize(text)).bad()) {
@@ -119,28 +141,35 @@ absl::StatusOr<CommandLine> ParseFileAt(const std::string& path) {
         absl::StrCat("--config-file: ", path, " cannot be read: ", strerror(errno)));
   }
   text.resize(static_cast<size_t>(file.gcount()));
-  absl::StatusOr<CommandLine> line = ParseConfigFile(text);
+  absl::StatusOr<CommandLine> line = ParseText(text, modes);
   if (line.ok()) return line;
   return absl::InvalidArgumentError(absl::StrCat(path, ": ", line.status().message()));
 }
 
-// As in etcd, only the file counts.
+// A forgotten variable may keep a server from starting, but must not change its data.
+bool AsksForMode(const Setting& setting) {
+  const std::string& name = setting.flag->name;
+  if (name == "dry-run" || name == "remove-unlisted-members") return true;
+  return setting.shown_name.starts_with("--") &&
+         (name == "force-new-cluster" || name.starts_with("restore-"));
+}
+
+// As in etcd, only the file has the settings.
 absl::StatusOr<CommandLine> ParseFileInstead(const std::string& path,
                                              const std::vector<Setting>& others) {
-  ASSIGN_OR_RETURN(CommandLine line, ParseFileAt(path));
+  std::vector<Setting> modes;
   std::vector<std::string> ignored;
   for (const Setting& setting : others) {
-    if (setting.flag->name != "config-file") ignored.push_back(setting.shown_name);
+    if (AsksForMode(setting)) {
+      modes.push_back(setting);
+    } else if (setting.flag->name != "config-file") {
+      ignored.push_back(setting.shown_name);
+    }
   }
+  ASSIGN_OR_RETURN(CommandLine line, ParseFileAt(path, modes));
   if (ignored.empty()) return line;
   line.warnings.push_back(absl::StrCat("settings ignored settings=", absl::StrJoin(ignored, ","),
                                        " cause=\"with --config-file, only that file counts\""));
-  return line;
-}
-
-absl::StatusOr<CommandLine> Validated(const std::vector<Setting>& settings) {
-  ASSIGN_OR_RETURN(CommandLine line, ApplySettings(settings));
-  RETURN_IF_ERROR(line.config.Validate());
   return line;
 }
 
@@ -192,21 +221,12 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
   ASSIGN_OR_RETURN(CommandLine line,
                    path.empty() ? Validated(settings) : ParseFileInstead(path, settings));
   ReportUnknownVariables(environment, &line.warnings);
+  if (const auto release = environment.find("DATUM_HELM_RELEASE"); release != environment.end())
+    line.config.helm_release = release->second;
   return line;
 }
 
-absl::StatusOr<CommandLine> ParseConfigFile(const std::string& text) {
-  ASSIGN_OR_RETURN(const ConfigFile file, ReadConfigFile(text));
-  absl::StatusOr<CommandLine> line = Validated(file.settings);
-  if (line.ok()) {
-    line->warnings.insert(line->warnings.begin(), file.warnings.begin(), file.warnings.end());
-  } else if (!file.warnings.empty()) {
-    // A misplaced key is a likely cause.
-    return absl::InvalidArgumentError(
-        absl::StrCat(line.status().message(), "\nwarning: ", file.warnings.front()));
-  }
-  return line;
-}
+absl::StatusOr<CommandLine> ParseConfigFile(const std::string& text) { return ParseText(text, {}); }
 
 std::string HelpText() {
   std::string text = absl::StrCat(

@@ -34,8 +34,8 @@ std::vector<Flag> MemberFlags() {
   return {
       {"name", kGroup, "text", "default", "The name of this member.", SetText(&Config::name)},
       {"config-file", kGroup, "path", "none",
-       "A file in YAML or JSON that has all settings. The other flags and the environment do not "
-       "count then.",
+       "A file in YAML or JSON that has all settings. Of the other flags, only those for a dry "
+       "run, a restore, a force or a removal count then.",
        Unused(FlagKind::kText)},
       {"data-dir", kGroup, "path", "${name}.datum",
        "The directory for the Raft log, the state, and this member's term, vote and identity.",

@@ -136,6 +136,14 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path) 
   return directory;
 }
 
+bool DataDir::IsInUse(const std::string& path) {
+  const int fd = open(LockPathIn(path).c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  const bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  close(fd);
+  return is_locked;
+}
+
 absl::Status DataDir::RaiseFormat(base::Format format) {
   RETURN_IF_ERROR(base::CheckFormatKnown("data directory " + path_, format));
   std::lock_guard lock(format_mutex_);

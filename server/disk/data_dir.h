@@ -47,6 +47,9 @@ class DataDir {
   DataDir(const DataDir&) = delete;
   DataDir& operator=(const DataDir&) = delete;
 
+  // True if another process has opened it. This changes no file.
+  static bool IsInUse(const std::string& path);
+
   // 16 random bytes that identify a data directory.
   static std::string NewUuid();
 

@@ -118,11 +118,25 @@ absl::Status SwapForNothing(const std::string& data_dir, const std::string& mark
   RETURN_IF_ERROR(DataDir::Make(staged));
   RETURN_IF_ERROR(base::PosixFileSystem().Open(staged + kWipeMark, /*create=*/true).status());
   // If that folder exists, an older release has begun to fill it.
-  const std::string aside = "/set-aside-" + mark;
+  const std::string aside =
+      mark.empty() ? directory->NextSetAside().substr(data_dir.size()) : "/set-aside-" + mark;
   RETURN_IF_ERROR(Swap(directory.get(), aside));
   LOG(WARNING) << "data set aside to=" << base::Quoted(data_dir + aside)
                << " cause=" << base::Quoted(cause);
   return absl::OkStatus();
+}
+
+absl::Status SwapForRestored(const std::string& data_dir) {
+  ASSIGN_OR_RETURN(const auto directory, DataDir::Open(data_dir));
+  const MemberFolder folder{data_dir + "/member"};
+  RETURN_IF_ERROR(base::CheckFormatKnown(folder.restored(), StatedFormat(folder.restored())));
+  base::PosixFileSystem files;
+  RETURN_IF_ERROR(files.Open(folder.restored() + kSwapMark, /*create=*/true).status());
+  RETURN_IF_ERROR(files.SyncDirectory(folder.restored()));
+  RETURN_IF_ERROR(files.Rename(folder.restored(), data_dir + kNext));
+  RETURN_IF_ERROR(files.SyncDirectory(folder.path));
+  RETURN_IF_ERROR(files.SyncDirectory(data_dir));
+  return FinishSwap(directory.get());
 }
 
 bool HasUnfinishedSwap(const std::string& data_dir) {

@@ -32,10 +32,13 @@ absl::Status SwapDirectory(DataDir* directory, const datum::disk::Identity& more
                            const std::string& label);
 
 // The same for an operator who has removed or replaced member/. That folder stays, and the rest of
-// the directory is as new, also its format. Requires: the directory has the mark, and is not
-// locked.
+// the directory is as new, also its format. Requires: the directory is not locked.
 absl::Status SwapForNothing(const std::string& data_dir, const std::string& mark,
                             const char* cause);
+
+// Moves the data in member/restored to its place. Requires: the directory has no data, and is not
+// locked.
+absl::Status SwapForRestored(const std::string& data_dir);
 
 bool HasUnfinishedSwap(const std::string& data_dir);
 // The lock may have moved afterwards, so the caller must open the directory again.

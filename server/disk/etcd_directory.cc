@@ -17,29 +17,20 @@
 namespace server {
 namespace {
 
-// Quotes a word for the command line of a shell.
-std::string Quoted(const std::string& word) {
-  const bool is_plain = std::all_of(word.begin(), word.end(), [](char letter) {
-    return std::isalnum(static_cast<unsigned char>(letter)) != 0 ||
-           std::string_view("-_./:=,@%+").find(letter) != std::string_view::npos;
-  });
-  return is_plain ? word : absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
-}
-
 std::string ImportCommand(const Config& config, const std::string& database) {
   const Config defaults;
-  std::vector<std::string> words = {"datumctl snapshot restore", Quoted(database),
-                                    "--skip-hash-check", Quoted("--name=" + config.name),
-                                    Quoted("--data-dir=" + config.data_dir)};
+  std::vector<std::string> words = {"datumctl snapshot restore", ShellWord(database),
+                                    "--skip-hash-check", ShellWord("--name=" + config.name),
+                                    ShellWord("--data-dir=" + config.data_dir)};
   if (!config.initial_cluster.empty()) {
-    words.push_back(Quoted("--initial-cluster=" + config.initial_cluster));
+    words.push_back(ShellWord("--initial-cluster=" + config.initial_cluster));
   }
   if (config.initial_cluster_token != defaults.initial_cluster_token) {
-    words.push_back(Quoted("--initial-cluster-token=" + config.initial_cluster_token));
+    words.push_back(ShellWord("--initial-cluster-token=" + config.initial_cluster_token));
   }
   if (config.initial_advertise_peer_urls != defaults.initial_advertise_peer_urls) {
-    words.push_back(Quoted("--initial-advertise-peer-urls=" +
-                           absl::StrJoin(config.initial_advertise_peer_urls, ",")));
+    words.push_back(ShellWord("--initial-advertise-peer-urls=" +
+                              absl::StrJoin(config.initial_advertise_peer_urls, ",")));
   }
   return absl::StrJoin(words, " ");
 }
@@ -58,6 +49,14 @@ absl::Status Refused(const Config& config, const std::string& directory,
 }
 
 }  // namespace
+
+std::string ShellWord(const std::string& word) {
+  const bool is_plain = std::all_of(word.begin(), word.end(), [](char letter) {
+    return std::isalnum(static_cast<unsigned char>(letter)) != 0 ||
+           std::string_view("-_./:=,@%+").find(letter) != std::string_view::npos;
+  });
+  return is_plain ? word : absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
+}
 
 std::string EtcdDatabaseIn(const std::string& directory) {
   const absl::StatusOr<MemberFolder> folder = MemberFolder::Read(directory);
@@ -84,6 +83,18 @@ std::vector<std::string> OwnData(const std::string& data_dir) {
            !(name.starts_with("state-") && name.find_first_not_of("0123456789", 6) == name.npos);
   });
   return names;
+}
+
+bool HasLogOrState(const std::string& data_dir) {
+  return std::ranges::any_of(OwnData(data_dir), [](const std::string& name) {
+    return name == "log" || name.starts_with("state-");
+  });
+}
+
+std::string DataFolderOf(const std::string& data_dir) {
+  const absl::StatusOr<MemberFolder> folder = MemberFolder::Read(data_dir);
+  const bool is_restored = folder.ok() && folder->kind == MemberFolder::Kind::kRestored;
+  return is_restored && !HasLogOrState(data_dir) ? folder->restored() : data_dir;
 }
 
 absl::Status CheckNoEtcdData(const Config& config) {

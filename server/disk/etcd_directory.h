@@ -29,6 +29,14 @@ std::vector<std::string> NamesIn(const std::string& directory);
 // The files with the member's data. Without them, the directory is that of a new member.
 std::vector<std::string> OwnData(const std::string& data_dir);
 
+bool HasLogOrState(const std::string& data_dir);
+
+// Where the data is: `data_dir`, or its folder in member/ if a restore has only just made it.
+std::string DataFolderOf(const std::string& data_dir);
+
+// Quotes a word of a command that a message prints, if a shell would change the word.
+std::string ShellWord(const std::string& word);
+
 // Must be called before a member is created in config.data_dir. Changes nothing there.
 // Errors: FailedPrecondition if the directory has data of etcd and not of Datum, or if etcd's
 // default directory beside ours has data. The text has the command that imports the data.

@@ -33,6 +33,7 @@ struct Remains {
   uint64_t state_number = 1;
   // The highest term of an entry.
   raft::Term term;
+  raft::Index applied;
   // The newest configuration, and the index of its entry.
   raft::Index configured_at;
   raft::Configuration configuration;
@@ -88,6 +89,7 @@ absl::Status ReadState(const DataDir& directory, uint64_t number, Remains* remai
   if (!machine.ok()) return absl::OkStatus();
   const store::Membership membership = (*machine)->membership();
   remains->state_number = number;
+  remains->applied = (*machine)->applied().index;
   remains->term = std::max(remains->term, (*machine)->applied().term);
   remains->Learn(membership.index, membership.configuration);
   remains->members = {membership.members.begin(), membership.members.end()};
@@ -100,8 +102,7 @@ absl::Status ReadLog(base::FileSystem* files, const DataDir& directory, Remains*
   options.must_exist = true;
   options.directory = directory.log();
   options.random_seed = base::EntropySeed();
-  // Only the terms and configurations are needed.
-  options.keep_after = raft::Index(UINT64_MAX);
+  options.keep_after = remains->applied;
   store::RaftLogContents contents;
   // Fails if the log is damaged, and changes nothing then.
   RETURN_IF_ERROR(store::RaftLog::Open(files, options, &contents).status());

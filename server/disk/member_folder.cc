@@ -87,6 +87,8 @@ absl::StatusOr<MemberFolder> MemberFolder::Read(const std::string& data_dir) {
   if (head.ok() && absl::StartsWith(*head, kPlaceholderHead)) {
     folder.kind = Kind::kPlaceholder;
     folder.number = head->substr(strlen(kPlaceholderHead), kNumberDigits);
+    // Beside a claimed placeholder, that folder is the leftover of a copy.
+    if (folder.number != folder.mark && Exists(folder.restored())) folder.kind = Kind::kRestored;
   } else if (head.ok() || HasFileEndingWith(folder.log(), ".wal") ||
              Exists(folder.kept_database())) {
     folder.kind = Kind::kOfEtcd;
@@ -94,22 +96,33 @@ absl::StatusOr<MemberFolder> MemberFolder::Read(const std::string& data_dir) {
   return folder;
 }
 
+bool IsPlaceholder(const std::string& path) {
+  return HeadOf(path).value_or("").starts_with(kPlaceholderHead);
+}
+
+absl::StatusOr<std::string> WritePlaceholder(const std::string& data_dir) {
+  const MemberFolder folder{data_dir + "/member"};
+  base::PosixFileSystem files;
+  std::string number =
+      absl::StrCat(base::Random(base::EntropySeed()).Between(100'000'000, 999'999'999));
+  RETURN_IF_ERROR(files.MakeDirectory(folder.path));
+  RETURN_IF_ERROR(files.MakeDirectory(folder.snapshots()));
+  RETURN_IF_ERROR(files.SyncDirectory(folder.path));
+  RETURN_IF_ERROR(files.SyncDirectory(data_dir));
+  RETURN_IF_ERROR(KeepDatabase(folder, number));
+  const std::string text = absl::StrCat(kPlaceholderHead, number, kPlaceholderText);
+  RETURN_IF_ERROR(base::ReplaceFile(&files, folder.database(), text).status());
+  return number;
+}
+
 absl::Status ClaimMemberFolder(const std::string& data_dir) {
   ASSIGN_OR_RETURN(MemberFolder folder, MemberFolder::Read(data_dir));
   base::PosixFileSystem files;
   const std::string mark = absl::StrCat(data_dir, "/", kMemberMark);
-  if (folder.kind != MemberFolder::Kind::kPlaceholder) {
+  if (folder.number.empty()) {
     // A crash must not leave the old mark beside the new number.
     if (!folder.mark.empty()) RETURN_IF_ERROR(files.Remove(mark));
-    folder.number =
-        absl::StrCat(base::Random(base::EntropySeed()).Between(100'000'000, 999'999'999));
-    RETURN_IF_ERROR(files.MakeDirectory(folder.path));
-    RETURN_IF_ERROR(files.MakeDirectory(folder.snapshots()));
-    RETURN_IF_ERROR(files.SyncDirectory(folder.path));
-    RETURN_IF_ERROR(files.SyncDirectory(data_dir));
-    RETURN_IF_ERROR(KeepDatabase(folder, folder.number));
-    const std::string text = absl::StrCat(kPlaceholderHead, folder.number, kPlaceholderText);
-    RETURN_IF_ERROR(base::ReplaceFile(&files, folder.database(), text).status());
+    ASSIGN_OR_RETURN(folder.number, WritePlaceholder(data_dir));
   }
   if (folder.mark == folder.number) return absl::OkStatus();
   return base::ReplaceFile(&files, mark, folder.number).status();

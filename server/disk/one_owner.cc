@@ -49,7 +49,20 @@ bool IsLogOrState(std::string_view name) {
                            name.find_first_not_of("0123456789", kState.size()) == name.npos);
 }
 
-// The name depends on the files, so a forgotten consent does not cover others.
+absl::Status RefuseUnlessTrusted(const std::string& data_dir, const std::string& part,
+                                 const std::string& other) {
+  const std::string trust = TrustFileOf(data_dir);
+  if (Exists(trust)) {
+    LOG(WARNING) << "foreign files accepted cause=" << base::Quoted(trust);
+    return absl::OkStatus();
+  }
+  return absl::DataLossError(
+      absl::StrCat("data directory ", data_dir, ": ", part, " and ", other,
+                   " come from different data directories, and would give wrong data together"));
+}
+
+}  // namespace
+
 std::string TrustFileOf(const std::string& data_dir) {
   base::PosixFileSystem files;
   std::set<std::string> parts;
@@ -61,23 +74,6 @@ std::string TrustFileOf(const std::string& data_dir) {
     parts.insert(absl::StrCat(generation));
   return absl::StrCat(data_dir, "/trust-", absl::Hex(base::Crc32c(absl::StrJoin(parts, ","))));
 }
-
-absl::Status RefuseUnlessTrusted(const std::string& data_dir, const std::string& part,
-                                 const std::string& other) {
-  const std::string trust = TrustFileOf(data_dir);
-  if (Exists(trust)) {
-    LOG(WARNING) << "foreign files accepted cause=" << base::Quoted(trust);
-    return absl::OkStatus();
-  }
-  return absl::DataLossError(absl::StrCat(
-      "data directory ", data_dir, ": ", part, " and ", other,
-      " come from different data directories, and would give wrong data together. Put back the "
-      "files that belong together. Or move the whole directory aside, and join or restore again. "
-      "If you know that they belong together, keep a copy of the directory, and create the file ",
-      trust));
-}
-
-}  // namespace
 
 absl::Status CheckOneOwner(const std::string& data_dir) {
   base::PosixFileSystem files;

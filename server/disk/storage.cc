@@ -151,7 +151,9 @@ void Storage::FindIgnoredFlags(const Config& config) {
 void Storage::FindUnknownMembers(const Config& config) {
   const store::Membership membership = machine->membership();
   // FindIgnoredFlags covers founders.
-  if (!founders.empty() || membership.members.empty() || !config.auto_members.empty()) return;
+  if (!founders.empty() || membership.members.empty() || !config.auto_members.empty() ||
+      !config.restore.id.empty())
+    return;
   std::set<std::string> names;
   for (const store::Member& member : membership.members) names.insert(member.name());
   std::set<std::string> unknown;

@@ -93,10 +93,7 @@ void IntroduceService::Introduce(const rpc::Call&, Request request, rpc::UnaryDo
       request.name(), std::max(request.newest_format(), base::kUnstatedFormat), peers_->format());
   if (!knows.ok()) return rpc::Reply(done, absl::OkStatus(), Refused(std::string(knows.message())));
   if (node.leader == raft::kNobody) {
-    return rpc::Reply(done, absl::OkStatus(),
-                      Undecided(absl::StrCat("the cluster has no leader: only a quorum of its "
-                                             "members can accept this one",
-                                             HelpWithoutLeader(state_->membership(), request))));
+    return rpc::Reply(done, absl::OkStatus(), Undecided("the cluster has no leader"));
   }
   if (node.leader == node.self) {
     return Decide(std::make_shared<const Request>(std::move(request)), std::move(done));
@@ -132,6 +129,9 @@ void IntroduceService::Decide(std::shared_ptr<const Request> request, rpc::Unary
     view.membership = now;
     view.replaces = options_.replace_wiped_members;
     view.admitted = options_.admitted;
+    view.listed = options_.listed;
+    if (const auto& ids = options_.about_self.restore_ids(); !ids.empty())
+      view.restore_id = *ids.rbegin();
     view.connected = [this](uint64_t id) {
       return id == peers_->identity().self || peers_->ConnectedSince(id).has_value();
     };

@@ -32,6 +32,7 @@ struct IntroduceOptions {
   size_t learners_max = 1;
   // See Storage::began_cluster.
   bool began_cluster = false;
+  UrlsByName listed;
 };
 
 class IntroduceService {

@@ -17,8 +17,6 @@ namespace {
 using datum::peer::IntroduceRequest;
 using datum::peer::IntroduceResponse;
 
-constexpr char kQuorumLostPage[] = "docs/operations/emergencies.md, \"A lost quorum\"";
-
 constexpr size_t kAutoMembersMax = 64;
 
 uint64_t ReplacementId(std::vector<std::string> peer_urls, uint64_t cluster_id,
@@ -29,12 +27,6 @@ uint64_t ReplacementId(std::vector<std::string> peer_urls, uint64_t cluster_id,
   uint64_t id = 0;
   for (size_t i = 0; i < 8; ++i) id = id << 8 | digest[i];
   return id;
-}
-
-std::string HowToReplace(const Member& member) {
-  return absl::StrCat("etcdctl member remove ", base::Hex(member.id), " && etcdctl member add ",
-                      member.name, " --peer-urls=", absl::StrJoin(member.peer_urls, ","),
-                      ", then start with --initial-cluster-state=existing");
 }
 
 LeaderDecision Refuse(std::string why) {
@@ -68,19 +60,13 @@ LeaderDecision DecideReplacement(const LeaderView& view, const Member& lost,
                                         ") belongs to another data directory than the one that "
                                         "starts under its name");
   if (!view.replaces) {
-    return Refuse(absl::StrCat(what,
-                               ", and --replace-wiped-members is off. If that directory is "
-                               "lost for good: ",
-                               HowToReplace(lost)));
+    return Refuse(absl::StrCat(what, kReplacementIsOff));
   }
   if (view.connected(lost.id)) {
     return Refuse(absl::StrCat(what, ", and the member is running there"));
   }
   if (!OthersHealthy(view, lost.id)) {
-    return Refuse(absl::StrCat(what,
-                               "; it is replaced once a quorum of the others is healthy. By "
-                               "hand: ",
-                               HowToReplace(lost)));
+    return Refuse(absl::StrCat(what, "; it is replaced once a quorum of the others is healthy"));
   }
   LeaderDecision decision;
   decision.kind = LeaderDecision::Kind::kReplace;
@@ -95,12 +81,18 @@ LeaderDecision DecideReplacement(const LeaderView& view, const Member& lost,
   return decision;
 }
 
+bool IsPartyOfRestore(const LeaderView& view, const IntroduceRequest& request) {
+  const auto listed = view.listed.find(request.name());
+  return !view.restore_id.empty() && request.consented_to() == view.restore_id &&
+         listed != view.listed.end() &&
+         std::ranges::is_permutation(listed->second, request.peer_urls());
+}
+
 LeaderDecision DecideAddition(const LeaderView& view, const IntroduceRequest& request) {
   for (const auto& [id, member] : view.membership.members) {
     if (member.name != request.name()) continue;
     return Refuse(absl::StrCat("member ", base::Hex(id), " (", member.name,
-                               ") has other peer URLs: ", absl::StrJoin(member.peer_urls, ","),
-                               "; etcdctl member update changes them"));
+                               ") has other peer URLs: ", absl::StrJoin(member.peer_urls, ",")));
   }
   if (view.membership.members.size() >= kAutoMembersMax) {
     return Refuse(absl::StrCat("--auto-members adds none beyond ", kAutoMembersMax, " members"));
@@ -198,20 +190,12 @@ LeaderDecision DecideIntroduction(const LeaderView& view, const IntroduceRequest
   const std::vector<std::string> urls(request.peer_urls().begin(), request.peer_urls().end());
   const Member* member = view.membership.FindByUrls(urls);
   if (member == nullptr && request.joins_as() != IntroduceRequest::NONE &&
-      MatchesPatterns(view.admitted, urls)) {
+      (MatchesPatterns(view.admitted, urls) || IsPartyOfRestore(view, request))) {
     return DecideAddition(view, request);
   }
   if (member == nullptr || (member->started() && member->name != request.name())) {
-    std::string removal;
-    for (const auto& [id, namesake] : view.membership.members) {
-      if (namesake.name == request.name())
-        removal = "; if it replaces the member of that name, first: etcdctl member remove " +
-                  base::Hex(id);
-    }
     return Refuse(absl::StrCat("no member of cluster ", base::Hex(view.cluster_id), " is called ",
-                               request.name(), " at ", absl::StrJoin(urls, ","),
-                               "; to add it: etcdctl member add ", request.name(),
-                               " --peer-urls=", absl::StrJoin(urls, ","), removal));
+                               request.name(), " at ", absl::StrJoin(urls, ",")));
   }
   if (!member->data_dir_uuid.empty() && member->data_dir_uuid != request.data_dir_uuid()) {
     return DecideReplacement(view, *member, request);
@@ -222,69 +206,6 @@ LeaderDecision DecideIntroduction(const LeaderView& view, const IntroduceRequest
   decision.member_id = member->id;
   decision.never_started = !member->started();
   return decision;
-}
-
-std::string HelpWithoutLeader(const Membership& membership, const IntroduceRequest& request) {
-  const Member* member =
-      membership.FindByUrls({request.peer_urls().begin(), request.peer_urls().end()});
-  if (member == nullptr) return "";
-  return absl::StrCat(
-      ". When the cluster has a leader, the leader accepts member ", base::Hex(member->id), " (",
-      request.name(), ") again without help. To do it by hand then: ", HowToReplace(*member),
-      ". If half of the voters or more have lost their directories, no leader can be elected: ",
-      kQuorumLostPage);
-}
-
-Seen SeenAs(const IntroduceResponse& answer) {
-  if (answer.waits()) return answer.cluster_id() == 0 ? Seen::kJoins : Seen::kWaits;
-  const bool decided = answer.outcome() == IntroduceResponse::REFUSED;
-  return decided && answer.state() == IntroduceResponse::LIVING ? Seen::kRefuses : Seen::kLives;
-}
-
-std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living,
-                      bool had_data) {
-  std::map<Seen, size_t> count;
-  for (const auto& [id, seen] : others) ++count[seen];
-  const size_t members = others.size() + 1;
-  const bool cluster_exists =
-      heard_living || had_data || count[Seen::kLives] + count[Seen::kRefuses] > 0;
-  // Members that are down may still have their directories.
-  const size_t with_data = count[Seen::kLives] + count[Seen::kDown];
-  std::vector<std::string> lines;
-  if (cluster_exists && count[Seen::kRefuses] == 0 && with_data <= members / 2) {
-    lines.push_back(absl::StrCat("only ", with_data, " of ", members,
-                                 " members have their directories. If the cluster has no others, "
-                                 "no leader can be elected: ",
-                                 kQuorumLostPage));
-    if (with_data > 0) lines.push_back("keep those directories, which may be the last copy");
-    lines.push_back(
-        absl::StrCat("to go on, restart all members with --auto-members, a new --restore-id, and "
-                     "--restore-from=",
-                     with_data > 0 ? "members (the newest survivor), " : "",
-                     "archive or backups. The Helm chart needs only restore.id and restore.from. "
-                     "That deletes nothing"));
-  } else if (count[Seen::kDown] > 0) {
-    lines.push_back("start the members that are down");
-  }
-  if (count[Seen::kStranger] > 0) {
-    lines.push_back(
-        "members with another --initial-cluster-token run at addresses of this cluster, and may "
-        "have "
-        "the last copy of the data: to join them, start this member with their token");
-  }
-  if (!cluster_exists && (joins || count[Seen::kJoins] > 0)) {
-    lines.push_back(
-        "to form a new cluster, start all its members with --initial-cluster-state=new");
-  }
-  if (count[Seen::kLives] + count[Seen::kRefuses] == 0 && (heard_living || had_data)) {
-    lines.push_back(
-        absl::StrCat("to begin without the old data, copy its backups away. Then use "
-                     "--restore-from=empty, or give all members ",
-                     heard_living ? "a new --initial-cluster-token" : "",
-                     heard_living && had_data ? " and " : "",
-                     had_data ? "an unused --backup-dir and --archive-url" : ""));
-  }
-  return absl::StrJoin(lines, "; ");
 }
 
 bool WaitsToVote(const Member& member, uint64_t cluster_id) {

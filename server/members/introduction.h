@@ -18,6 +18,7 @@
 
 #include "proto/peer.pb.h"
 #include "server/config/config.h"
+#include "server/config/member_list.h"
 #include "server/replica/membership.h"
 
 namespace server {
@@ -28,7 +29,7 @@ struct StartDecision {
   Kind kind = Kind::kWait;
   // kJoin: the answer with this member's identity.
   datum::peer::IntroduceResponse answer;
-  // kWait: the reason, and what an operator can do. May be empty.
+  // kWait: the reason. May be empty.
   std::string why;
 };
 
@@ -65,6 +66,8 @@ struct LeaderDecision {
   std::string why;
 };
 
+inline constexpr char kReplacementIsOff[] = ", and --replace-wiped-members is off";
+
 struct LeaderView {
   uint64_t cluster_id = 0;
   Membership membership;
@@ -73,6 +76,9 @@ struct LeaderView {
   std::function<bool(uint64_t id)> connected;
   // --auto-members.
   std::vector<std::string> admitted;
+  // --initial-cluster, and the restore that has made this cluster, if any.
+  UrlsByName listed;
+  std::string restore_id;
 };
 
 // This member has formed a new cluster with `founders`, and has not heard from them since. Returns
@@ -83,27 +89,6 @@ std::string WhyNotFoundWith(const std::vector<Member>& founders,
 
 LeaderDecision DecideIntroduction(const LeaderView& view,
                                   const datum::peer::IntroduceRequest& request);
-
-// Tells an operator what to do while the cluster has no leader. Empty if no member has these URLs.
-std::string HelpWithoutLeader(const Membership& membership,
-                              const datum::peer::IntroduceRequest& request);
-
-// The state of another member, as its answer shows it.
-enum class Seen {
-  kDown,      // it has not answered
-  kWaits,     // it has an empty directory too
-  kJoins,     // like kWaits, but it must join an existing cluster
-  kLives,     // it is part of an existing cluster
-  kRefuses,   // like kLives, and the leader has refused this member
-  kStranger,  // it is part of another cluster
-};
-Seen SeenAs(const datum::peer::IntroduceResponse& answer);
-
-// Tells an operator what to do. Empty if waiting is enough. `others`: the other members by id.
-// `joins`: --initial-cluster-state is existing. `heard_living`: an existing cluster has answered
-// before. `had_data`: backups or the archive may have data of the cluster.
-std::string WhatHelps(const std::map<uint64_t, Seen>& others, bool joins, bool heard_living,
-                      bool had_data = false);
 
 // True if this member is a learner that is promoted automatically, because it was added as a voter
 // or replaces one. In older logs, only the id of a replacement shows this.

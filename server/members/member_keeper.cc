@@ -23,9 +23,7 @@ constexpr base::Duration kWaitLinePause = std::chrono::seconds(10);
 // Most learners are promoted in this time. A large state may need longer.
 constexpr base::Duration kVoteWaitWorthALine = std::chrono::seconds(10);
 
-constexpr char kNoLeaderHelp[] =
-    " help=\"start or reconnect the other voters. If half of them are lost, abstain or have wrong "
-    "peer URLs, see --restore-from=members in docs/operations/emergencies.md\"";
+constexpr char kNoLeaderHelp[] = " help=\"`datumctl inspect` shows all members, and what to run\"";
 
 std::string Who(const Member& member) {
   return absl::StrCat(member.name, "(", base::Hex(member.id), ")");
@@ -204,8 +202,8 @@ void MemberKeeper::LogWaits(const Membership& membership, const raft::NodeStatus
     state_lost_ = status.state_lost;
     const char* const next =
         membership.members.size() == 1
-            ? " help=\"no other member has a copy: move the directory aside, and restore a "
-              "backup (docs/operations/backup.md)\""
+            ? " help=\"no other member has a copy: restore a backup "
+              "(docs/operations/restore.md)\""
             : " action=\"gets the leader's state, and serves no requests until then\"";
     LOG(WARNING) << (state_lost_ ? "state missing" : "state restored") << " member=" << name_
                  << (state_lost_ ? next : "");

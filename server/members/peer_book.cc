@@ -90,6 +90,12 @@ bool PeerBook::Foresee(raft::Index index, std::map<uint64_t, PeerPlace> addresse
   return true;
 }
 
+bool PeerBook::SetMoves(std::map<uint64_t, std::vector<std::string>> moves) {
+  std::lock_guard lock(mutex_);
+  moves_.swap(moves);
+  return moves_ != moves;
+}
+
 std::map<uint64_t, PeerPlace> PeerBook::Peers() const {
   std::lock_guard lock(mutex_);
   std::map<uint64_t, PeerPlace> peers = strangers_;
@@ -108,6 +114,7 @@ std::map<uint64_t, PeerPlace> PeerBook::Peers() const {
       if (std::ranges::count(peer.peer_urls, url) == 0) peer.peer_urls.push_back(url);
     }
   }
+  for (const auto& [id, urls] : moves_) peers[id].peer_urls = urls;
   peers.erase(self_);
   for (uint64_t id : removed_) peers.erase(id);
   std::erase_if(peers, [](const auto& peer) { return peer.second.peer_urls.empty(); });

@@ -47,6 +47,9 @@ class PeerBook {
   // its leader needs them to get that entry. Returns true if they are the newest.
   bool Foresee(raft::Index index, std::map<uint64_t, PeerPlace> addresses);
 
+  // These URLs replace all others of their members (server/start/moves.h). True if they are new.
+  bool SetMoves(std::map<uint64_t, std::vector<std::string>> moves);
+
   // All members except this one and the removed ones.
   std::map<uint64_t, PeerPlace> Peers() const;
 
@@ -62,6 +65,7 @@ class PeerBook {
   // here.
   raft::Index newest_;
   std::map<uint64_t, PeerPlace> foreseen_;
+  std::map<uint64_t, std::vector<std::string>> moves_;
   // Members that are not in the applied membership.
   std::map<uint64_t, PeerPlace> strangers_;
 };

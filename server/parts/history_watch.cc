@@ -17,14 +17,20 @@
 #include "server/disk/noted_revision.h"
 #include "server/disk/trail_file.h"
 #include "server/replica/ancestry_change.h"
+#include "server/replica/errors.h"
 #include "server/restoring/source.h"
 #include "server/restoring/traces.h"
 #include "server/start/agreement.h"
 #include "server/start/cards.h"
+#include "server/start/host/inspection.h"
 #include "server/start/host/start.h"
+#include "server/start/member_advice.h"
 #include "server/start/member_rules.h"
+#include "server/start/moves.h"
+#include "server/start/report.h"
 #include "server/start/roster.h"
 #include "server/start/sides.h"
+#include "store/format/read_record.h"
 #include "store/format/state_format.h"
 
 namespace server {
@@ -38,6 +44,10 @@ constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
 constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
 constexpr base::Duration kDeletionTime = std::chrono::seconds(1);
 constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
+// An election or a restart takes less.
+constexpr base::Duration kAdvicePatience = std::chrono::seconds(2);
+constexpr base::Duration kAdviceLinePause = std::chrono::seconds(10);
+constexpr size_t kInspectionsMax = 16;
 
 std::map<uint64_t, PeerPlace> AddressesIn(const start::Roster& roster) {
   std::map<uint64_t, PeerPlace> addresses;
@@ -56,6 +66,8 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
       facts_(&member_.config, base::EntropySeed()) {
   if (member_.config.IsStandby()) return;
   facts_.directory.identity = member_.storage->identity();
+  facts_.directory.path = start::AbsolutePath(member_.config.data_dir);
+  facts_.directory.folder = MemberFolder::Read(member_.config.data_dir).value_or(MemberFolder());
   facts_.directory.noted_revision = NotedRevision(member_.config.data_dir);
   std::map<uint64_t, std::string> urls;
   for (const auto& last : notes.last_urls()) urls[last.member_id()] = last.url();
@@ -63,6 +75,7 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
   facts_.directory.notes = std::move(notes);
   facts_.directory.notes.set_boots(member_.storage->promises->boots());
   SaveNotes();
+  FollowMoves(CurrentFacts());
   member_.introductions.set_hooks({[this] { return start::CardOf(CurrentFacts()); },
                                    std::bind_front(&start::Lookout::NoteCaller, &lookout_)});
   if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
@@ -85,6 +98,32 @@ void HistoryWatch::Stop() {
   looks_.Stop();
   tending_.Stop();
   lookout_.Cancel();
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+  }
+  EndInspections(ErrorStatus(WireError::kStopped), SIZE_MAX);
+}
+
+void HistoryWatch::Inspect(rpc::UnaryDone done) {
+  if (member_.config.IsStandby())
+    return done(absl::FailedPreconditionError("datum: a standby has no members"), "");
+  std::unique_lock lock(mutex_);
+  if (!is_stopped_ && inspections_.size() < kInspectionsMax)
+    return inspections_.push_back(std::move(done));
+  const WireError error = is_stopped_ ? WireError::kStopped : WireError::kTooManyRequests;
+  lock.unlock();
+  done(ErrorStatus(error), "");
+}
+
+void HistoryWatch::EndInspections(const absl::StatusOr<std::string>& answer, size_t count) {
+  std::unique_lock lock(mutex_);
+  const auto end =
+      inspections_.begin() + static_cast<ptrdiff_t>(std::min(count, inspections_.size()));
+  const std::vector<rpc::UnaryDone> ended(inspections_.begin(), end);
+  inspections_.erase(inspections_.begin(), end);
+  lock.unlock();
+  for (const rpc::UnaryDone& done : ended) done(answer.status(), answer.value_or(""));
 }
 
 void HistoryWatch::Join() {
@@ -108,6 +147,10 @@ start::Facts HistoryWatch::CurrentFacts() const {
                    .last_index = node.last_index.value()};
   lock.unlock();
   start::FollowMembers(member_.state.membership(), facts.directory.notes.mutable_roster());
+  if (facts.contents) {
+    facts.contents->set_revision(member_.state.revision());
+    facts.contents->set_has_authentication(member_.state.auth_enabled());
+  }
   facts.directory.trail = member_.trail.Get();
   // After a crash, the log may have more revisions than the trail, but only one in each entry.
   const uint64_t unapplied = std::max(node.last_index.value(), applied) - applied;
@@ -120,9 +163,13 @@ start::Facts HistoryWatch::CurrentFacts() const {
 }
 
 std::optional<base::Duration> HistoryWatch::Look() {
+  std::unique_lock lock(mutex_);
+  const size_t inspections = inspections_.size();
+  lock.unlock();
   // Without a leader, the connected members count for the quorum.
   std::vector<std::string> connected;
-  if (member_.replica.status().leader != raft::kNobody) {
+  if (member_.replica.status().leader != raft::kNobody && inspections == 0 && !has_moves_ &&
+      !advice_since_) {
     const Membership membership = member_.state.membership();
     for (const auto& [id, member] : membership.members) {
       // A copy of a member that is alone harms nobody.
@@ -131,22 +178,31 @@ std::optional<base::Duration> HistoryWatch::Look() {
         connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
     }
   }
-  const auto reconsider = [this](const std::vector<std::string>& left_out) {
+  std::optional<start::Facts> facts;
+  const auto reconsider = [&](const std::vector<std::string>& left_out) {
     const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, left_out);
-    start::Facts facts = CurrentFacts();
-    facts.answers = answers;
-    NoteAnswers(facts, answers);
-    return start::Reconsider(facts);
+    facts.emplace(CurrentFacts()).answers = answers;
+    NoteAnswers(*facts, answers);
+    return start::Reconsider(*facts);
   };
   std::optional<start::Decision> decision = reconsider(connected);
   // The connected members can show that a rival has no quorum. And a look at a member that was
   // paused takes so long that the other answers are outdated.
   if (decision) decision = reconsider({});
-  if (!decision) return kWatchPause;
   // It has no quorum, so it takes no writes. A start asks other members, and might open again.
-  if (decision->action == start::Action::kWait && decision->notes.has_rival()) {
-    hears_rival_ = true;
-    LOG_EVERY_N(ERROR, 100) << start::LogLineOf(*decision);
+  const bool is_beside_rival =
+      decision && decision->action == start::Action::kWait && decision->notes.has_rival();
+  if (is_beside_rival) hears_rival_ = true;
+  if (!decision || is_beside_rival) {
+    if (connected.empty()) FollowMoves(*facts);
+    if (!decision && (connected.empty() || !facts->answers->empty()))
+      decision = start::AdviseRunning(*facts);
+    facts->advice = Advise(decision);
+    if (inspections == 0) return kWatchPause;
+    const auto report = start::ReportOf(*facts);
+    EndInspections(
+        report.ok() ? absl::StatusOr<std::string>(report->SerializeAsString()) : report.status(),
+        inspections);
     return kWatchPause;
   }
   // The members that it knows may all be gone, and then none refuses it.
@@ -156,13 +212,57 @@ std::optional<base::Duration> HistoryWatch::Look() {
   }
   if (decision->action == start::Action::kRecord) {
     LOG(ERROR) << start::LogLineOf(*decision);
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard noting(mutex_);
     *facts_.directory.notes.mutable_rival() = decision->notes.rival();
     *facts_.directory.notes.mutable_rival_voters() = decision->notes.rival_voters();
     facts_.directory.notes.set_has_forked(decision->notes.has_forked());
   }
   parts_.restart();
   return std::nullopt;
+}
+
+void HistoryWatch::FollowMoves(const start::Facts& facts) {
+  const start::Card self = start::CardOf(facts);
+  const start::Answers answers = facts.answers.value_or(start::Answers());
+  start::Moves moves = start::MovesIn(self, start::Sides(self, answers).own);
+  has_moves_ = !moves.empty();
+  if (member_.book.SetMoves(std::move(moves))) member_.keeper.OnNews();
+}
+
+start::Advice HistoryWatch::Advise(const std::optional<start::Decision>& decision) {
+  const base::TimePoint now = member_.clock.Now();
+  advice_since_ = decision ? advice_since_.value_or(now) : std::optional<base::TimePoint>();
+  const bool is_lasting = decision && (decision->advice.reason() != datum::inspect::NO_QUORUM ||
+                                       now >= *advice_since_ + kAdvicePatience);
+  if (is_lasting &&
+      (std::exchange(logged_help_, decision->help) != decision->help || now >= advice_line_due_)) {
+    LOG(WARNING) << start::LogLineOf(*decision);
+    advice_line_due_ = now + kAdviceLinePause;
+  }
+  const std::lock_guard lock(mutex_);
+  return facts_.advice = is_lasting ? decision->advice : start::Advice();
+}
+
+start::Contents HistoryWatch::ReadContents() const {
+  const raft::NodeStatus node = member_.replica.status();
+  start::Contents contents;
+  contents.set_revision(member_.state.revision());
+  contents.set_term(member_.state.applied_term().value());
+  contents.set_index(node.last_index.value());
+  // Only this thread writes it.
+  if (facts_.contents && facts_.contents->revision() == contents.revision()) {
+    contents.set_last_write_ms(facts_.contents->last_write_ms());
+    return contents;
+  }
+  // A lost state shows no time.
+  member_.state
+      .WithView([&](const std::shared_ptr<const store::View>& view) {
+        contents.set_last_write_ms(
+            store::ReadTimeOfRevision(*view->reader, contents.revision()).value_or(0));
+        return absl::OkStatus();
+      })
+      .IgnoreError();
+  return contents;
 }
 
 void HistoryWatch::NotePeer(const start::Card& self, const std::string& address,
@@ -245,7 +345,9 @@ void HistoryWatch::SaveNotes() {
   const absl::StatusOr<DiskSpace> space = ReadDiskSpace(member_.config.data_dir);
   const bool has_leader = member_.replica.status().leader != raft::kNobody;
   const std::map<uint64_t, std::string> urls = member_.peers.last_urls();
+  start::Contents contents = ReadContents();
   std::unique_lock lock(mutex_);
+  facts_.contents = std::move(contents);
   start::Notes& notes = facts_.directory.notes;
   if (has_leader) notes.clear_objection();
   notes.clear_last_urls();

@@ -12,10 +12,13 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/worker.h"
+#include "rpc/handler.h"
 #include "server/parts/local_member.h"
 #include "server/replica/gate.h"
+#include "server/start/decision.h"
 #include "server/start/facts.h"
 #include "server/start/host/lookout.h"
 
@@ -40,6 +43,9 @@ class HistoryWatch {
   // True while members of another history answer where this cluster is. Threads: any.
   bool hears_rival() const { return hears_rival_; }
 
+  // Answers with a datum.inspect.InspectResponse after the next look. Threads: any.
+  void Inspect(rpc::UnaryDone done);
+
   void Start();
   void Stop();
   // Requires: the node has stopped.
@@ -52,6 +58,11 @@ class HistoryWatch {
   std::optional<base::Duration> Look();
   base::Duration Tend();
 
+  // Logs advice that has lasted a while, and returns it.
+  start::Advice Advise(const std::optional<start::Decision>& decision);
+  start::Contents ReadContents() const;
+  void FollowMoves(const start::Facts& facts);
+  void EndInspections(const absl::StatusOr<std::string>& answer, size_t count);
   void NotePeer(const start::Card& self, const std::string& address, const start::Card& peer);
   void NoteAnswers(const start::Facts& facts, const start::Answers& answers);
   void CheckLog();
@@ -71,12 +82,20 @@ class HistoryWatch {
   bool has_tidied_ = false;
   base::TimePoint files_due_;
 
-  // Guards the next three.
+  // These four belong to the looks.
+  bool has_moves_ = false;
+  std::optional<base::TimePoint> advice_since_;
+  base::TimePoint advice_line_due_;
+  std::string logged_help_;
+
+  // Guards the next five.
   mutable std::mutex mutex_;
   start::Facts facts_;
   // The offer of a member that wants files, and the order for which this one has them.
   start::RestoreOffer wanted_;
   std::string has_source_of_;
+  std::vector<rpc::UnaryDone> inspections_;
+  bool is_stopped_ = false;
 
   base::Worker looks_;
   base::Worker tending_;

@@ -115,10 +115,11 @@ LocalMember::LocalMember(Config settings, std::unique_ptr<Storage> opened, TlsCo
              std::bind_front(&LocalMember::IsAbsent, this)},
             &replica, &state, &quota),
       upkeep(config, storage.get(), &node, &space, &alarm, &compactions),
-      introductions(&replica, &state, &changer, &peers, &clock, &dialer,
-                    {config.replace_wiped_members, storage->founders,
-                     AnswerAbout(config, storage->identity()), config.auto_members,
-                     config.max_learners, storage->began_cluster}),
+      introductions(
+          &replica, &state, &changer, &peers, &clock, &dialer,
+          {config.replace_wiped_members, storage->founders,
+           AnswerAbout(config, storage->identity()), config.auto_members, config.max_learners,
+           storage->began_cluster, ListedIn(config).value_or(UrlsByName())}),
       end_(std::move(end)) {
   starts_abstaining_ = storage->start.hard_state.abstaining;
   FollowState();

@@ -75,11 +75,6 @@ RestoreSource EmptySource() {
           }};
 }
 
-bool HasLogOrState(const std::string& path) {
-  return !std::ranges::all_of(OwnData(path),
-                              [](const std::string& name) { return name.starts_with("meta"); });
-}
-
 // The rank is Raft's: the highest term, and then the highest index, has all that the others have
 // acknowledged. Each restore begins with term 1 again.
 std::vector<uint64_t> RankOf(const store::KvMachine& machine, uint64_t restores) {
@@ -293,7 +288,8 @@ absl::StatusOr<RestoreSource> PathSource(const Config& config, const std::string
                                          const std::string& work) {
   const std::string path = std::filesystem::path(config.backup.directory) / given;
   std::error_code error;
-  if (std::filesystem::is_directory(path, error)) return DirectorySource(path, 0, work);
+  if (std::filesystem::is_directory(path, error))
+    return DirectorySource(DataFolderOf(path), 0, work);
   return error ? RestoreSource{.text = absl::StrCat(path, ": ", error.message())}
                : FileSource(path, 1);
 }
@@ -361,7 +357,7 @@ bool HasSourceFiles(Config config, const datum::peer::SourceFiles& wanted) {
     return backup.ok() ? !backup->rank.empty() : absl::IsUnauthenticated(backup.status());
   }
   const std::string path = std::filesystem::path(config.backup.directory) / wanted.from();
-  if (Exists(path + "/log") && Exists(path + "/meta")) return true;
+  if (HasLogOrState(DataFolderOf(path))) return true;
   const absl::StatusOr<SnapshotStatus> file = ReadSnapshotStatus(path);
   return file.ok() ? file->hash_checked : absl::IsUnauthenticated(file.status());
 }

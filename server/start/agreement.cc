@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "base/canary.h"
 #include "server/disk/data_dir.h"
+#include "server/start/advice.h"
 #include "server/start/cards.h"
 #include "server/start/member_rules.h"
 #include "server/start/roster.h"
@@ -26,8 +27,6 @@ namespace {
 constexpr int kTerm = 1;
 constexpr int kIndex = 2;
 constexpr int kRevision = 3;
-
-constexpr char kHowToCancel[] = "to cancel, restart all members without --restore-id";
 
 // A quorum is silent for a moment when it restarts, or ends its takeover.
 constexpr base::Duration kQuorumSilence = std::chrono::seconds(5);
@@ -46,7 +45,8 @@ class Agreement {
         answers_(answers),
         self_(self),
         sides_(sides),
-        own_(EarlyAnswers(facts).To({})) {
+        own_(EarlyAnswers(facts).To({})),
+        adviser_(facts) {
     for (const auto& [name, urls] : facts.listed) {
       if (name != facts.flags.name) parties_.push_back({name, AnswerOf(name, urls, answers)});
     }
@@ -55,8 +55,13 @@ class Agreement {
   }
 
   Decision Run() const {
+    if (absl::IsResourceExhausted(facts_.source->status())) {
+      return Waiting(
+          Reason::RESTORE_LACKS_ROOM, "the source does not fit on the disk of " + facts_.flags.name,
+          {WayOf("To go on", {ByHand(adviser_.here(), "free disk space for twice the source")})});
+    }
     if (own_.restore_offer().blocks())
-      return Waiting("an end of the error of " + facts_.flags.name, "correct the source");
+      return AwaitSource(facts_.flags.name + " cannot read the source");
     for (const Party& party : parties_) {
       // A member that only restarts need not cost the work.
       if (facts_.staged && party.answer != nullptr && !IsTold(party)) return {Action::kUnstage};
@@ -67,13 +72,11 @@ class Agreement {
     }
     for (const Party& party : parties_) {
       if (party.offer().blocks())
-        return Waiting("an end of the error of " + party.name, "see its log");
+        return AwaitStep(party.name +
+                         " has not read the source. If it cannot, its log says what to do");
     }
     if (const Card* const untold = UntoldQuorum()) {
-      Decision decision =
-          Waiting(absl::StrCat("the end of the cluster of ", untold->place().name(),
-                               ", which has this member and a quorum, and was not told to restore"),
-                  "list all its voters, or stop them. To look at a backup, use another peer URL");
+      Decision decision = AwaitQuorum(*untold);
       decision.holds_for = kQuorumSilence;
       return decision;
     }
@@ -102,7 +105,7 @@ class Agreement {
     return party.answer != nullptr && party.offer().order() == own_.restore_offer().order();
   }
 
-  Decision Waiting(const std::string& awaited, const std::string& help) const {
+  Decision Waiting(Reason reason, const std::string& cause, std::vector<Way> ways) const {
     std::vector<std::string> lines;
     for (const Party& party : parties_) {
       std::string text = IsTold(party) ? party.offer().text() : "runs with other flags";
@@ -112,11 +115,45 @@ class Agreement {
       }
       lines.push_back(absl::StrCat(party.name, ": ", text));
     }
-    const std::string& id = facts_.flags.restore.id;
-    const char* const doubt = HasConsented(facts_, id) ? ", unless a member has restored" : "";
-    return {Action::kWait, "waiting to restore id=" + id, "it needs " + awaited,
-            help.empty() ? "" : absl::StrCat(help, "; ", kHowToCancel, doubt),
-            absl::StrJoin(lines, "; ")};
+    if (reason != Reason::RESTORE_RUNS) ways.push_back(adviser_.Cancelling());
+    Decision decision =
+        start::Waiting("waiting to restore id=" + facts_.flags.restore.id, reason, cause, ways);
+    decision.others = absl::StrJoin(lines, "; ");
+    return decision;
+  }
+
+  Decision AwaitStep(const std::string& cause, const std::string& what = "wait") const {
+    return Waiting(Reason::RESTORE_RUNS, cause, {WayOf("The restore goes on", {ByHand({}, what)})});
+  }
+
+  Decision AwaitQuorum(const Card& untold) const {
+    std::vector<Place> silent;
+    for (const RosterMember& member : untold.roster().members()) {
+      if (!member.is_learner() && std::ranges::count(NamesOf(adviser_.hosts()), member.name()) == 0)
+        silent.push_back(
+            PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()}));
+    }
+    return Waiting(
+        Reason::RESTORE_BESIDE_QUORUM,
+        absl::StrCat("the cluster of ", untold.place().name(),
+                     " has this member and a quorum, and was not told to restore. ",
+                     DataOf(untold)),
+        {adviser_.Restoring("To replace the data of that cluster", facts_.flags.restore.from,
+                            "the writes that the source lacks", silent)});
+  }
+
+  // The first way keeps the newest data.
+  Decision AwaitChoice(const std::string& cause,
+                       const std::vector<const Party*>& candidates) const {
+    Cards cards;
+    for (const Party* party : candidates) cards.push_back(&party->card());
+    Words data;
+    std::vector<Way> ways;
+    for (const Card* card : NewestFirst(cards)) {
+      data.push_back(DataOf(*card));
+      ways.push_back(adviser_.Keeping(*card, "the writes that only the others had"));
+    }
+    return Waiting(Reason::RESTORE_NEEDS_CHOICE, absl::StrCat(cause, ": ", Listing(data)), ways);
   }
 
   uint64_t StateBytes() const {
@@ -134,8 +171,11 @@ class Agreement {
       const uint64_t needed =
           kFreeBytesForANewMember + (party.offer().attempt() != 0 ? 0 : StateBytes());
       if (party.card().free_bytes() >= needed || base::Planted("room-not-checked")) continue;
-      return Waiting(absl::StrCat((needed >> 20U) + 1, " MiB of free space on ", party.name),
-                     "free disk space there");
+      const std::string room = absl::StrCat((needed >> 20U) + 1, " MiB");
+      return Waiting(Reason::RESTORE_LACKS_ROOM,
+                     absl::StrCat("the restore needs ", room, " of free space on ", party.name,
+                                  ", which has ", party.card().free_bytes() >> 20U, " MiB"),
+                     {WayOf("To go on", {ByHand({party.name}, "free disk space up to " + room)})});
     }
     return std::nullopt;
   }
@@ -158,18 +198,36 @@ class Agreement {
         return party.answer != nullptr &&
                (party.card().process() == 0 || party.card().has_source_of() == offer.order());
       });
-      if (offer.has_wanted() && !is_elsewhere) return AwaitSource();
+      if (offer.has_wanted() && !is_elsewhere) return AwaitSource("no member has the source");
     }
-    Decision decision = Waiting(
-        next.name +
-            " to start with the same --initial-cluster and --restore flags, with or without data",
-        "restart " + next.name);
+    Decision decision = AwaitMembers();
     decision.waits_for_restarts = !IsRestartedLast(facts_);
     return decision;
   }
 
-  Decision AwaitSource() const {
-    return Waiting("a member that has the source", "correct the source");
+  Decision AwaitMembers() const {
+    Words untold;
+    Words silent;
+    for (const Party& party : parties_) {
+      if (!IsTold(party)) untold.push_back(party.name);
+      if (party.answer == nullptr) silent.push_back(party.name);
+    }
+    return Waiting(
+        Reason::RESTORE_NEEDS_MEMBER,
+        absl::StrCat("the restore cannot begin, because it needs ", Listing(untold),
+                     " to run with the same flags",
+                     silent.empty() ? "" : ". No answer comes from " + Listing(silent)),
+        {adviser_.Ordering(untold),
+         silent.empty() || !facts_.flags.helm_release.empty()
+             ? Way()
+             : adviser_.Restoring(absl::StrCat("To leave ", Listing(silent), " out of the list"),
+                                  facts_.flags.restore.from, "the writes that the source lacks")});
+  }
+
+  Decision AwaitSource(const std::string& cause) const {
+    return Waiting(
+        Reason::RESTORE_LACKS_SOURCE, absl::StrCat(cause, " ", facts_.flags.restore.from),
+        {adviser_.Restoring("If the right source is FILE", "FILE", "the writes that FILE lacks")});
   }
 
   std::vector<const Side*> AllSides() const {
@@ -252,6 +310,21 @@ class Agreement {
             std::max(card.trail().index(), card.last_index()) > rank[kIndex]);
   }
 
+  Decision AwaitUnlisted(const Party& best, const std::string& member) const {
+    std::string cause = absl::StrCat("it is your choice, because ", member,
+                                     " is not listed and has other entries. ", DataOf(best.card()));
+    std::vector<Way> ways = {
+        adviser_.Keeping(best.card(), "the writes that only unlisted members had")};
+    for (const IntroduceResponse* answer : Unlisted()) {
+      const Card& card = answer->card();
+      if (!MayLackEntriesOf(best, card) || card.data_dir().empty()) continue;
+      absl::StrAppend(&cause, ", and ", DataOf(card));
+      ways.insert(NewestFirst({&card, &best.card()}).front() == &card ? ways.begin() : ways.end(),
+                  adviser_.Keeping(card, "the writes that only the other members had"));
+    }
+    return Waiting(Reason::UNLISTED_MEMBER_HAS_MORE, cause, ways);
+  }
+
   // A reader is in no list, but may have outlived the voters with the last writes. The objection
   // is noted, because the reader's silence must not end it.
   std::optional<Decision> ObjectTo(const Party& best) const {
@@ -259,29 +332,22 @@ class Agreement {
         facts_.source ? (*facts_.source)->rank_aside : std::vector<uint64_t>();
     if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
       return Waiting(
-          "your choice, because this member has other data, which may have later entries",
-          "compare the data with `datumctl inspect DIR`. Name that folder in "
-          "--restore-from, or use --restore-from=member:" +
-              best.name);
+          Reason::RESTORE_NEEDS_CHOICE,
+          absl::StrCat("it is your choice, because this member has other data, which may "
+                       "have later entries: ",
+                       own_.restore_offer().text(), ". ", DataOf(best.card())),
+          {adviser_.Keeping(best.card(), "the writes that only the other data had"),
+           adviser_.Restoring("To keep the other data, in the folder FILE", "FILE",
+                              "the writes that only " + best.name + " had")});
     }
     const Notes::Objection& noted = facts_.directory.notes.objection();
     const std::string& order = best.offer().order();
-    if (noted.order() == order) {
-      return Waiting(
-          absl::StrCat("your choice, because ", noted.member(),
-                       " is not listed and has other entries"),
-          absl::StrCat("they may be older or newer, so compare the data with `datumctl inspect "
-                       "DIR`. To keep the listed data, use --restore-from=member:",
-                       best.name,
-                       ". To replace it, stop that member, and restore its file of `datumctl "
-                       "snapshot save --data-dir`"));
-    }
+    if (noted.order() == order) return AwaitUnlisted(best, noted.member());
     for (const IntroduceResponse* answer : Unlisted()) {
       if (!MayLackEntriesOf(best, answer->card())) continue;
       const Place& place = answer->card().place();
       if (answer->card().stage() == Card::STARTS && !ShowsPosition(answer->card()))
-        return Waiting(place.name() + " to finish its start",
-                       "see its log, or use --restore-from=member:" + best.name);
+        return AwaitUnlisted(best, place.name());
       Decision decision = Recording(facts_);
       decision.notes.mutable_objection()->set_order(order);
       decision.notes.mutable_objection()->set_member(
@@ -315,13 +381,13 @@ class Agreement {
       candidates.push_back(&party);
       if (best == nullptr || IsBetter(party.offer(), best->offer())) best = &party;
     }
-    if (best == nullptr) return AwaitSource();
+    if (best == nullptr) return AwaitSource("no member has the source");
     const auto is_behind = [&](const Party* other) {
       return other == best || HasAllOf(*best, *other);
     };
     if (compares_members && !std::ranges::all_of(candidates, is_behind)) {
-      return Waiting("your choice, because the data is of different clusters",
-                     "compare it with `datumctl inspect DIR`, and use --restore-from=member:NAME");
+      return AwaitChoice("it is your choice, because the data is of different clusters",
+                         candidates);
     }
     if (auto decision = compares_members ? ObjectTo(*best) : std::nullopt)
       return *std::move(decision);
@@ -331,8 +397,10 @@ class Agreement {
              !store::HasReplaced(chosen, ancestry);
     };
     if (std::ranges::any_of(candidates, has_other_backup)) {
-      return Waiting("your choice, because the backups are of different clusters",
-                     "name one of the files in --restore-from");
+      return Waiting(Reason::RESTORE_NEEDS_CHOICE,
+                     "it is your choice, because the backups are of different clusters",
+                     {adviser_.Restoring("If the right backup is FILE", "FILE",
+                                         "the writes that FILE lacks")});
     }
     if (best->answer == &own_) return Lead();
     return facts_.staged ? Decision{Action::kUnstage} : Consent(*best);
@@ -341,7 +409,7 @@ class Agreement {
   Decision Consent(const Party& leader) const {
     const uint64_t attempt = leader.offer().attempt();
     if (attempt == 0 || attempt == own_.restore_offer().consent())
-      return Waiting(leader.name + " to restore", "");
+      return AwaitStep(leader.name + " restores the source");
     Decision decision = Recording(facts_);
     datum::start::Consent* const consent = decision.notes.mutable_consent();
     if (!HasConsented(facts_, facts_.flags.restore.id))
@@ -429,8 +497,8 @@ class Agreement {
     std::set<std::string> earlier;
     for (const Party& party : parties_) {
       if (party.answer != &own_ && party.offer().consent() != facts_.staged->attempt) {
-        return Waiting("the consent of " + party.name,
-                       party.card().process() == 0 ? "give all members this release" : "");
+        return AwaitStep(party.name + " has not consented yet",
+                         party.card().process() == 0 ? "give all members this release" : "wait");
       }
       earlier.insert(party.answer->restore_ids().begin(), party.answer->restore_ids().end());
     }
@@ -452,6 +520,7 @@ class Agreement {
   const Card& self_;
   const Sides& sides_;
   const IntroduceResponse own_;
+  const Adviser adviser_;
   // The listed members with this one, by name.
   std::vector<Party> parties_;
 };

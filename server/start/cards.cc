@@ -3,17 +3,18 @@
 #include "server/start/cards.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/sha1.h"
+#include "base/utf8.h"
 #include "server/config/same_address.h"
 #include "server/config/url.h"
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
 #include "server/start/roster.h"
+#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
@@ -27,10 +28,6 @@ std::string OrderOf(const Facts& facts) {
   for (const auto& [name, urls] : facts.listed) absl::StrAppend(&text, "\n", name);
   const auto digest = base::Sha1(text);
   return {digest.begin(), digest.end()};
-}
-
-std::span<const Answers::value_type> AnswersIn(const Facts& facts) {
-  return facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>();
 }
 
 void AddUrls(const auto& urls, Place* place) {
@@ -68,6 +65,17 @@ Card::Stage StageOf(const Facts& facts) {
   if (facts.running) return Card::RUNS;
   if (HasRestoreOrder(facts) || facts.directory.notes.has_consent()) return Card::RESTORES;
   return facts.directory.notes.has_rival() ? Card::YIELDS : Card::STARTS;
+}
+
+void AddHints(const Facts& facts, Card* card) {
+  if (facts.contents) *card->mutable_contents() = *facts.contents;
+  *card->mutable_advice() = facts.advice;
+  card->set_data_dir(base::AsUtf8(facts.directory.path));
+  card->set_has_member_mark(!facts.directory.folder.mark.empty());
+  const std::vector<std::string>& urls = facts.flags.advertise_client_urls;
+  if (!urls.empty()) card->set_client_url(base::AsUtf8(urls.front()));
+  card->set_has_force_flag(facts.flags.force_new_cluster);
+  card->set_is_reader(facts.flags.join_as_learner);
 }
 
 void RefuseWith(std::string why, IntroduceResponse* answer) {
@@ -142,6 +150,8 @@ Card CardOf(const Facts& facts) {
   for (const Place& place : FormerPlaces(facts.directory.notes)) *card.add_former_places() = place;
   *card.mutable_trail() = facts.directory.trail;
   card.set_has_forked(facts.directory.notes.has_forked());
+  *card.mutable_heard() = facts.directory.notes.heard();
+  AddHints(facts, &card);
   if (facts.free_bytes) card.set_free_bytes(*facts.free_bytes);
   const int64_t noted = facts.directory.noted_revision;
   card.set_revision(
@@ -255,7 +265,13 @@ UrlsByName ExpectedMembers(const Facts& facts) {
   const Ancestry::Origin origin = facts.roster().ancestry().origin();
   const bool is_alone = (origin == Ancestry::FORCED || origin == Ancestry::RESTORED) &&
                         CountVoters(facts.roster()) == 1;
-  if (!facts.running || is_alone || !facts.flags.auto_members.empty()) {
+  // Members that have moved find each other only by their lists.
+  const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
+  const bool has_moved = self != nullptr && CountVoters(facts.roster()) > 1 &&
+                         HasPeerUrlFlag(facts.flags) &&
+                         !IsAt(facts.flags.name, self->peer_urls(),
+                               PlaceOf(facts.flags.name, facts.flags.initial_advertise_peer_urls));
+  if (!facts.running || is_alone || has_moved || !facts.flags.auto_members.empty()) {
     for (const auto& [name, urls] : facts.listed) add(name, urls);
   }
   if (facts.first_start && !facts.directory.has_member()) {

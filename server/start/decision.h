@@ -18,6 +18,7 @@ enum class Action {
   kLook,
   kLookForLeader,
   kReadLog,
+  kReadContents,
   kReadBackups,
   kReadArchive,
   kPlanFirstStart,
@@ -37,8 +38,10 @@ enum class Action {
   kForce,
   // The only member registers the peer URLs of its flags.
   kMove,
-  // The operator has removed member/.
+  // The operator has removed or replaced member/.
   kWipe,
+  // The data in member/restored takes its place.
+  kAdopt,
   // The directory gets `identity`, and the data goes to set-aside-`label`.
   kSetAside,
 
@@ -66,6 +69,8 @@ struct Decision {
   std::string help;
   // What the other members have answered.
   std::string others;
+  // kWait, kRefuse: `why` and `help` in parts. See advice.h.
+  Advice advice;
 
   // See HealthSources::waits_for_restarts.
   bool waits_for_restarts = false;

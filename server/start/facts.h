@@ -8,12 +8,14 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "proto/disk.pb.h"
+#include "proto/inspect.pb.h"
 #include "proto/peer.pb.h"
 #include "proto/start.pb.h"
 #include "server/config/config.h"
@@ -26,6 +28,8 @@
 namespace server::start {
 
 using datum::disk::Identity;
+using datum::inspect::Advice;
+using datum::inspect::Contents;
 using datum::peer::Card;
 using datum::peer::IntroduceRequest;
 using datum::peer::IntroduceResponse;
@@ -43,6 +47,8 @@ struct Directory {
 
   bool has_member() const { return identity.member_id() != 0; }
 
+  // Absolute.
+  std::string path;
   Identity identity;
   Notes notes;
   store::Trail trail;
@@ -55,6 +61,10 @@ struct Directory {
   bool has_data = false;
   // An error if they come from different directories.
   absl::Status one_owner;
+  // See TrustFileOf. Only set with that error.
+  std::string trust_file;
+  // All files were deleted while the member ran, and it has written only its promises again.
+  bool was_emptied = false;
   // A founder that has not voted can still found the cluster with others.
   bool has_voted = false;
   // A restore has made the directory, and no server has run on it.
@@ -145,6 +155,10 @@ struct Facts {
   Directory directory;
   std::optional<uint64_t> free_bytes;
   std::optional<UnnotedEntries> unnoted;
+  // Without a revision if the data cannot be read.
+  std::optional<Contents> contents;
+  // That of the last decision, for the card.
+  Advice advice;
   std::optional<Traces> backups;
   std::optional<Traces> archive;
   std::optional<FirstStart> first_start;
@@ -163,5 +177,10 @@ struct Facts {
 
   std::optional<Running> running;
 };
+
+// Empty if nobody was asked yet.
+inline std::span<const Answers::value_type> AnswersIn(const Facts& facts) {
+  return facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>();
+}
 
 }  // namespace server::start

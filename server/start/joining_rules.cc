@@ -4,18 +4,17 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "base/canary.h"
 #include "base/version.h"
 #include "raft/core/joining.h"
 #include "server/members/introduction.h"
 #include "server/start/cards.h"
+#include "server/start/joining_advice.h"
 #include "server/start/member_rules.h"
 #include "server/start/roster.h"
 #include "server/start/sides.h"
@@ -48,11 +47,21 @@ class Joining {
 
   Decision Run() const {
     const Identity& identity = facts_.directory.identity;
+    const bool is_gone = ClusterIsGone();
+    if (is_gone && identity.heard_living_cluster()) {
+      Decision decision = Recording(facts_);
+      decision.identity.clear_heard_living_cluster();
+      decision.notes.clear_heard();
+      decision.event = "earlier cluster forgotten";
+      decision.why = "all its members answer without data";
+      return decision;
+    }
     // From now on this member founds no cluster, even if that one no longer answers.
-    if (cluster_exists_ && !identity.heard_living_cluster() && !first_.must_join) {
+    if (cluster_exists_ && !is_gone && !identity.heard_living_cluster() && !first_.must_join) {
       Decision decision = Recording(facts_);
       decision.identity.set_heard_living_cluster(true);
       decision.identity.set_cluster_token(facts_.flags.initial_cluster_token);
+      NoteHeard(&decision.notes);
       return decision;
     }
     if (!facts_.is_introduced && !answers_.empty()) return Introducing();
@@ -94,6 +103,41 @@ class Joining {
            !IsStranger(*one.response);
   }
 
+  // Leaves the list empty unless each answer names the members of its cluster.
+  void NoteHeard(Notes* notes) const {
+    for (const Answered* one : answers_) {
+      if (!IsLiving(*one)) continue;
+      const Card& card = one->response->card();
+      if (card.roster().members().empty() && card.heard().empty()) return notes->clear_heard();
+      notes->mutable_heard()->MergeFrom(card.heard());
+      for (const RosterMember& member : card.roster().members())
+        *notes->add_heard() =
+            PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
+    }
+  }
+
+  // True if all members of the cluster that somebody has heard answer without data. So it is no
+  // silence that lets a new one begin.
+  bool ClusterIsGone() const {
+    std::vector<Place> empty = {PlaceOf(facts_.flags.name, own_urls_)};
+    std::vector<const google::protobuf::RepeatedPtrField<Place>*> heard;
+    if (facts_.directory.identity.heard_living_cluster())
+      heard.push_back(&facts_.directory.notes.heard());
+    for (const Answered* one : answers_) {
+      if (!one->response.ok()) continue;
+      const Card& card = one->response->card();
+      if (IsLiving(*one)) heard.push_back(&card.heard());
+      if (card.member_id() == 0 && card.stage() == Card::STARTS) empty.push_back(card.place());
+    }
+    const auto is_empty = [&](const Place& member) {
+      return std::ranges::any_of(
+          empty, [&](const Place& place) { return IsAt(place.name(), member.peer_urls(), place); });
+    };
+    return !heard.empty() && std::ranges::all_of(heard, [&](const auto* members) {
+      return !members->empty() && std::ranges::all_of(*members, is_empty);
+    });
+  }
+
   bool MayFound() const {
     return !first_.must_join && !facts_.flags.join_as_learner &&
            !facts_.directory.identity.heard_living_cluster();
@@ -113,7 +157,8 @@ class Joining {
   Decision Introducing() const {
     const Config& flags = facts_.flags;
     IntroduceRequest request;
-    if (!flags.auto_members.empty())
+    request.set_consented_to(facts_.directory.identity.consented_to());
+    if (!flags.auto_members.empty() || !request.consented_to().empty())
       request.set_joins_as(flags.join_as_learner ? IntroduceRequest::LEARNER
                                                  : IntroduceRequest::VOTER);
     request.set_name(flags.name);
@@ -145,6 +190,8 @@ class Joining {
     identity.set_forced_new_cluster(facts_.flags.force_new_cluster &&
                                     !base::Planted("force-flag-stays-armed"));
     identity.clear_initial_members();
+    identity.clear_consented_to();
+    decision.notes.clear_heard();
     decision.notes.mutable_roster()->set_cluster_id(cluster_id);
     return decision;
   }
@@ -191,41 +238,14 @@ class Joining {
     return decision;
   }
 
-  static std::string TextOf(const absl::StatusOr<IntroduceResponse>& answer, Seen seen) {
-    if (!answer.ok()) return std::string(answer.status().message());
-    if (seen == Seen::kStranger) return "another cluster ignored";
-    if (!answer->why().empty()) return answer->why();
-    if (seen == Seen::kJoins) return "waits too, with --initial-cluster-state=existing";
-    return answer->state() == IntroduceResponse::FOUNDING ? "starts too" : "undecided";
-  }
-
-  // Members that know this one answer with the exact commands.
   Decision Waiting() const {
-    std::vector<std::string> lines;
-    std::map<uint64_t, Seen> others;
-    const std::string found = backups_.data.empty() ? InArchive() : backups_.data;
-    bool had_data = !found.empty();
-    for (const Answered* one : answers_) {
-      Seen seen = one->response.ok() ? SeenAs(*one->response) : Seen::kDown;
-      if (one->response.ok() && IsStranger(*one->response)) seen = Seen::kStranger;
-      lines.push_back(absl::StrCat(one->address, ": ", TextOf(one->response, seen)));
-      const InitialMember* const listed = Listed(*one);
-      const uint64_t id = listed != nullptr ? listed->id : one->response->answerer();
-      // One URL of a member that answers is enough.
-      Seen& known = others.try_emplace(id, seen).first->second;
-      if (known == Seen::kDown) known = seen;
-      had_data |= one->response.ok() && one->response->had_data();
-    }
-    const char* const awaited =
-        !MayFound() || had_data ? "a leader that accepts this member"
-        : NeedsAllFounders() ? "all members to run without data, or a leader that accepts this one"
-                             : "a quorum of new members, or a leader that accepts this one";
-    const bool heard_living = !first_.must_join && facts_.directory.identity.heard_living_cluster();
-    return {Action::kWait,
-            absl::StrCat("waiting to join member=", facts_.flags.name, " data_dir=empty"),
-            absl::StrCat("it needs ", awaited, found.empty() ? "" : ", and has found ", found),
-            WhatHelps(others, first_.must_join, heard_living, had_data),
-            absl::StrJoin(lines, "; ")};
+    JoiningView view = {.must_join = first_.must_join,
+                        .needs_all = NeedsAllFounders(),
+                        .cluster_id = first_.cluster.cluster_id,
+                        .found = backups_.data.empty() ? InArchive() : backups_.data};
+    for (const Answered* one : answers_)
+      view.answers.push_back({one, one->response.ok() && IsStranger(*one->response)});
+    return WaitingToJoin(facts_, view);
   }
 
   const Facts& facts_;
@@ -242,9 +262,7 @@ Decision DecideJoining(const Facts& facts) {
   if (!facts.first_start) return {Action::kPlanFirstStart};
   const FirstStart& first = *facts.first_start;
   if (first.must_join && first.cluster.members.size() == 1) {
-    return {
-        .action = Action::kRefuse,
-        .why = "--initial-cluster-state: 'existing' needs the other members in --initial-cluster"};
+    return RefusingToJoinNobody(facts);
   }
   const Identity& identity = facts.directory.identity;
   // Another token means that the operator wants a new cluster.
@@ -253,6 +271,7 @@ Decision DecideJoining(const Facts& facts) {
   if (forgets || identity.data_dir_uuid().empty()) {
     Decision decision = Recording(facts);
     if (forgets) decision.identity.clear_heard_living_cluster();
+    if (forgets) decision.notes.clear_heard();
     // Before others see it, so that a repeated start uses the same one.
     if (identity.data_dir_uuid().empty()) decision.identity.set_data_dir_uuid(first.new_uuid);
     return decision;

@@ -12,6 +12,7 @@
 #include "base/log_values.h"
 #include "server/config/same_address.h"
 #include "server/start/cards.h"
+#include "server/start/member_advice.h"
 #include "server/start/roster.h"
 #include "server/start/sides.h"
 
@@ -27,27 +28,16 @@ constexpr base::Duration kForceListening = std::chrono::seconds(3);
 constexpr base::Duration kTimeToYield = std::chrono::seconds(10);
 
 // The note keeps the member away also while the rival restarts.
-Decision Yielding(const Facts& facts, const Place& rival, std::string why) {
-  Decision decision = Recording(facts);
-  if (decision.notes.has_rival()) decision.action = Action::kWait;
+Decision Yielding(const Facts& facts, const Place& rival, Decision decision) {
+  if (!facts.directory.notes.has_rival()) decision.action = Action::kRecord;
+  decision.identity = facts.directory.identity;
+  decision.notes = facts.directory.notes;
   *decision.notes.mutable_rival() = rival;
-  decision.event = "member does not serve";
-  decision.why = std::move(why);
-  decision.help = absl::StrCat(
-      "nothing is deleted. `datumctl inspect DIR` shows which data is newest. If the other cluster "
-      "is right, move this directory aside, and this member joins it or says how to add it. If "
-      "this one is right, move the other directories aside, or restart all members with "
-      "--auto-members, "
-      "a new --restore-id and --restore-from=",
-      facts.flags.join_as_learner
-          ? "FILE of `datumctl snapshot save --data-dir`"
-          : "member:" + (facts.roster().members().empty() ? "NAME" : facts.flags.name),
-      ". If both must run, give them other peer URLs and lists");
   return decision;
 }
 
-Decision YieldingTo(const Facts& facts, const Card& rival, std::string why) {
-  Decision decision = Yielding(facts, rival.place(), std::move(why));
+Decision YieldingTo(const Facts& facts, const Card& rival, Decision waiting) {
+  Decision decision = Yielding(facts, rival.place(), std::move(waiting));
   decision.notes.clear_rival_voters();
   for (const RosterMember& member : rival.roster().members()) {
     if (member.is_learner()) continue;
@@ -85,7 +75,8 @@ std::string ConflictText(const Card& self, const Card& rival) {
 }
 
 // The only voter writes each change of members itself. If it lacks one, its disk has gone back.
-std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, const Card& newest) {
+std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, const Side& own) {
+  const Card& newest = *own.card;
   const uint64_t index = newest.roster().index();
   if (!IsOnlyVoter(self.roster(), self.member_id()) || index <= self.roster().index() ||
       !IsRegisteredHere(self))
@@ -94,16 +85,14 @@ std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, co
   if (newest.member_id() == self.member_id() && !Lists(self, newest.place())) return std::nullopt;
   if (!facts.unnoted) return Decision{Action::kReadLog};
   if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
-  return YieldingTo(facts, newest,
-                    absl::StrCat("this directory is an older copy, from before the cluster of ",
-                                 newest.place().name(), " has changed its members"));
+  return YieldingTo(facts, newest, WaitingAsOlderCopy(facts, own));
 }
 
 std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self, const Side& own) {
   for (const IntroduceResponse* answer : own.answers) {
     const Card& card = answer->card();
     if (!card.has_leader() || !HasRemoved(card.roster(), self.member_id()) ||
-        IsCopyBeside(self, card))
+        IsCopyBeside(self, card) || IsCopyBeside(card, self))
       continue;
     const Ancestry& ancestry = self.roster().ancestry();
     const bool is_known = ancestry.id() != 0 && card.roster().ancestry().id() != 0;
@@ -135,7 +124,7 @@ bool FollowsRestore(const Facts& facts, const Side& own, const IntroduceResponse
 }
 
 std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const Sides& sides) {
-  if (auto decision = DecideOlderCopy(facts, self, *sides.own.card)) return decision;
+  if (auto decision = DecideOlderCopy(facts, self, sides.own)) return decision;
   if (MayRejoin(facts.flags) && !HasForceOrder(facts)) {
     if (auto decision = DecideRemoval(facts, self, sides.own)) return decision;
     for (const Side& rival : sides.rivals) {
@@ -151,16 +140,19 @@ std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const 
         !Claims(*rival.card, self.place()) &&
         CountVoters(rival.card->roster()) < facts.directory.voters)
       continue;
-    Decision decision = YieldingTo(facts, *rival.card, ConflictText(self, *rival.card));
-    if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);
-    if (MustYield(sides.own, rival)) return decision;
+    const bool must_yield = MustYield(sides.own, rival);
     // The others may need this member to gather their quorum. The blank cluster yields then.
-    if (rival.is_blank && !sides.own.is_blank && !facts.running) continue;
+    const bool is_needed = rival.is_blank && !sides.own.is_blank && !facts.running;
+    const bool must_wait = rival.has_quorum && !rival.is_fenced && !sides.own.has_quorum &&
+                           !sides.own.is_fenced && !is_needed &&
+                           !base::Planted("rivals-both-serve");
+    if (!must_yield && !must_wait) continue;
+    Decision decision = YieldingTo(facts, *rival.card,
+                                   WaitingForChoice(facts, sides, ConflictText(self, *rival.card)));
+    if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);
     // Without the note, this member still counts for a quorum, to which the rival would yield.
-    decision.action = Action::kWait;
-    if (rival.has_quorum && !rival.is_fenced && !sides.own.has_quorum && !sides.own.is_fenced &&
-        !base::Planted("rivals-both-serve"))
-      return decision;
+    if (!must_yield) decision.action = Action::kWait;
+    return decision;
   }
   return std::nullopt;
 }
@@ -224,7 +216,8 @@ Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& 
       const bool yields_too = std::ranges::any_of(
           rival.answers, [](const auto* answer) { return answer->card().stage() == Card::YIELDS; });
       if (!rival.is_fenced && !(yields_too && Outranks(*sides.own.card, *rival.card)))
-        return Yielding(facts, place, ConflictText(self, *rival.card));
+        return Yielding(facts, place,
+                        WaitingForChoice(facts, sides, ConflictText(self, *rival.card)));
     }
     // Whoever has answered is not in the rival, or has given way.
     const auto is_gone = [&](const Place& at) {
@@ -236,12 +229,8 @@ Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& 
     };
     const auto& voters = facts.directory.notes.rival_voters();
     const auto silent = voters.size() - std::ranges::count_if(voters, is_gone);
-    if (!is_gone(place) && (voters.empty() || silent > voters.size() / 2)) {
-      Decision decision =
-          Yielding(facts, place, place.name() + " was in another cluster, and does not answer now");
-      decision.help = absl::StrCat("start ", place.name(), " if you can; ", decision.help);
-      return decision;
-    }
+    if (!is_gone(place) && (voters.empty() || silent > voters.size() / 2))
+      return Yielding(facts, place, WaitingForSilentRival(facts));
   }
   Decision decision = Recording(facts);
   decision.notes.clear_rival();
@@ -253,15 +242,16 @@ Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& 
 }
 
 // The copy would speak for the original, and end it by its higher boot number.
-std::optional<Decision> DecideClone(const Card& self, const Side& own) {
+std::optional<Decision> DecideClone(const Facts& facts, const Card& self, const Side& own) {
   if (IsRegisteredHere(self) || self.roster().members_size() < 2) return std::nullopt;
   const bool original_runs = std::ranges::any_of(own.answers, [&](const auto* answer) {
-    return answer->card().member_id() == self.member_id();
+    const Card& other = answer->card();
+    // Of two copies, one waits.
+    return other.member_id() == self.member_id() &&
+           (IsRegisteredHere(other) || other.process() > self.process());
   });
   if (!original_runs) return std::nullopt;
-  return Decision{Action::kWait, "member does not serve",
-                  "this directory is a copy, and its member runs at the registered peer URL",
-                  "stop this copy, or make it a cluster of its own with --force-new-cluster"};
+  return WaitingBesideOriginal(facts);
 }
 
 // A loser serves until its next look. An older release does not look.
@@ -274,19 +264,31 @@ bool AwaitsLoser(const Facts& facts, const Sides& sides) {
              });
 }
 
+// A host may get another name. But the name of another member means that disks were mixed up.
+std::optional<Decision> DecideName(const Facts& facts) {
+  const Identity& identity = facts.directory.identity;
+  // Release 0.1 has kept the spaces and line ends around a name.
+  const absl::string_view name = absl::StripAsciiWhitespace(facts.flags.name);
+  const std::string former(absl::StripAsciiWhitespace(identity.member_name()));
+  if (name == former) return std::nullopt;
+  const bool is_taken =
+      std::ranges::any_of(facts.roster().members(), [&](const RosterMember& member) {
+        return member.id() != identity.member_id() && member.name() == name;
+      });
+  const bool lists_both = facts.listed.contains(former) && facts.listed.contains(facts.flags.name);
+  if (is_taken || lists_both) return RefusingOtherName(facts);
+  Decision decision = Recording(facts);
+  decision.identity.set_member_name(facts.flags.name);
+  decision.event = "member renamed";
+  decision.why = absl::StrCat("the directory is that of ", former, ", and --name is ", name);
+  return decision;
+}
+
 }  // namespace
 
 Decision DecideMember(const Facts& facts) {
   const Identity& identity = facts.directory.identity;
-  // Release 0.1 has kept the spaces and line ends around a name.
-  if (absl::StripAsciiWhitespace(identity.member_name()) !=
-      absl::StripAsciiWhitespace(facts.flags.name)) {
-    return {.action = Action::kRefuse,
-            .why = absl::StrCat("data directory ", facts.flags.data_dir, " is that of member ",
-                                base::Hex(identity.member_id()), " (", identity.member_name(),
-                                ") of cluster ", base::Hex(identity.cluster_id()),
-                                ", but --name is ", facts.flags.name)};
-  }
+  if (auto decision = DecideName(facts)) return *std::move(decision);
   const Card self = CardOf(facts);
   if (!facts.answers) {
     // Its own name is expected if the roster has other URLs for it than the flags.
@@ -309,8 +311,11 @@ Decision DecideMember(const Facts& facts) {
   }
   if (auto decision = DecideForce(facts, self, sides.own)) return *std::move(decision);
   if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, sides);
+  if (HasRemoved(sides.own.card->roster(), self.member_id()) && !MayRejoin(facts.flags) &&
+      !IsCopyBeside(self, *sides.own.card))
+    return RefusingRemoved(facts, sides.own);
   if (auto decision = DecideMove(facts, self)) return *std::move(decision);
-  if (auto decision = DecideClone(self, sides.own)) return *std::move(decision);
+  if (auto decision = DecideClone(facts, self, sides.own)) return *std::move(decision);
   if (AwaitsLoser(facts, sides)) return {Action::kListen};
   return {.action = Action::kOpen,
           .why = "the directory has a member, and no other cluster takes its place"};
@@ -321,7 +326,7 @@ std::optional<Decision> Reconsider(const Facts& facts) {
   const Card self = CardOf(facts);
   const Sides sides(self, *facts.answers);
   if (auto decision = DecideAmong(facts, self, sides)) return decision;
-  return DecideClone(self, sides.own);
+  return DecideClone(facts, self, sides.own);
 }
 
 bool MayRejoin(const Config& flags) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/canary.h"
+#include "server/start/advice.h"
 #include "server/start/agreement.h"
 #include "server/start/cards.h"
 #include "server/start/member_rules.h"
@@ -72,8 +73,10 @@ std::optional<Decision> JoinRestored(const Facts& facts, const Sides& sides,
       // consent.
       const bool is_tied = CanJoin(self, answer->card()) ||
                            HasParty(answer->card(), facts.directory.notes.consent());
-      if (is_meant && is_tied && !is_needed && answer->card().stage() != Card::YIELDS)
-        return Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
+      if (!is_meant || !is_tied || is_needed || answer->card().stage() == Card::YIELDS) continue;
+      Decision decision = Rejoining(facts, *answer, "before-" + id, "the cluster was restored");
+      if (has_consented) decision.identity.set_consented_to(id);
+      return decision;
     }
   }
   return std::nullopt;
@@ -96,15 +99,20 @@ Decision DecideCancellation(const Facts& facts, const Answers& answers, const Si
     const IntroduceResponse* const answer = AnswerOf(party.name(), urls, answers);
     if (answer != nullptr && answer->restore_offer().attempt() != consent.attempt()) continue;
     if (base::Planted("consent-forgotten")) continue;
-    return {
-        .action = Action::kWait,
-        .event = "waiting to cancel the restore id=" + ids,
-        .why = absl::StrCat("this member has consented, and ", party.name(),
-                            " may have completed the restore"),
-        .help = absl::StrCat("start ", party.name(),
-                             ". If it is gone, restart the others with a list without it, a new "
-                             "--restore-id, and --restore-from=members"),
-        .waits_for_restarts = !IsRestartedLast(facts)};
+    const Adviser adviser(facts);
+    std::vector<Way> ways = adviser.Recovering();
+    const bool still_restores = answer != nullptr;
+    ways.insert(ways.begin(), WayOf(absl::StrCat("If ", party.name(), " can run"),
+                                    {still_restores ? StepOf({party.name()}, Step::START_WITHOUT,
+                                                             {"--restore-id", "--restore-from"})
+                                                    : StepOf({party.name()}, Step::START)}));
+    Decision decision =
+        Waiting("waiting to cancel the restore id=" + ids, Reason::CANCELLATION_NEEDS_MEMBER,
+                absl::StrCat("this member has consented, and ", party.name(),
+                             " may have completed the restore"),
+                ways);
+    decision.waits_for_restarts = !IsRestartedLast(facts);
+    return decision;
   }
   Decision decision = Recording(facts);
   decision.notes.clear_consent();
@@ -121,9 +129,13 @@ Decision DecideUsedName(const Facts& facts, const Answers& answers, const Sides&
   });
   if (facts.directory.has_member() ? all_answer || sides.own.has_leader : !sides.rivals.empty())
     return Ignoring(facts, "this restore was done before");
-  return {Action::kWait, "waiting to restore id=" + facts.flags.restore.id,
-          "this restore was done before, and the cluster may have newer data since",
-          "start the members that are down, or choose a new --restore-id and check --restore-from"};
+  const Adviser adviser(facts);
+  return Waiting("waiting to restore id=" + facts.flags.restore.id, Reason::RESTORE_DONE_BEFORE,
+                 "this restore was done before, and the cluster may have newer data since",
+                 {adviser.StartingSilent(),
+                  adviser.Restoring("To restore the same source again", facts.flags.restore.from,
+                                    "all writes since that source"),
+                  adviser.Cancelling()});
 }
 
 Decision DecideOrder(const Facts& facts, const Answers& answers, const Card& self,
@@ -148,9 +160,9 @@ Decision DecideOrder(const Facts& facts, const Answers& answers, const Card& sel
     // A member with data would remember the restore too. Otherwise only the archive can tell.
     if (!facts.directory.has_member() && sides.rivals.empty()) read.Update(facts.archive->read);
     if (!read.ok()) {
-      return {Action::kWait, "waiting to restore id=" + id,
-              absl::StrCat("this restore may have been done before: ", read.message()),
-              "make --backup-dir and the archive readable, or start without them"};
+      return WaitingForTraces(
+          facts, "waiting to restore id=" + id,
+          absl::StrCat("this restore may have been done before: ", read.message()));
     }
   }
   if (!facts.source) return {Action::kFindSource};

@@ -12,4 +12,7 @@ namespace server::start {
 
 Decision Decide(const Facts& facts);
 
+// For an only voter whose data has turned out to be damaged when it was opened.
+Decision RefusingDamage(const Facts& facts, const std::string& damage);
+
 }  // namespace server::start

@@ -109,6 +109,8 @@ bool Lists(const Card& card, const Place& place) {
 }
 
 bool Claims(const Card& card, const Place& place) {
+  // It may be a copy, and then has nothing to do with the places of the originals.
+  if (HasMoved(card.roster(), card) && !Lists(card, place)) return false;
   for (const Place& former : card.former_places()) {
     if (IsAt(former.name(), former.peer_urls(), place)) return true;
   }
@@ -120,9 +122,16 @@ bool Claims(const Card& card, const Place& place) {
   });
 }
 
-bool IsRegisteredHere(const Card& self) {
-  const RosterMember* const member = FindMember(self.roster(), self.member_id());
-  return member == nullptr || IsAt(self.place().name(), member->peer_urls(), self.place());
+bool IsRegisteredIn(const Roster& roster, const Card& card) {
+  const RosterMember* const member = FindMember(roster, card.member_id());
+  return member == nullptr || IsAt(card.place().name(), member->peer_urls(), card.place());
+}
+
+bool IsRegisteredHere(const Card& self) { return IsRegisteredIn(self.roster(), self); }
+
+bool HasMoved(const Roster& roster, const Card& card) {
+  return !IsRegisteredIn(roster, card) && Lists(card, card.place()) &&
+         static_cast<size_t>(card.listed_size()) >= CountVoters(roster);
 }
 
 bool CanJoin(const Card& self, const Card& other) {

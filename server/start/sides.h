@@ -25,6 +25,10 @@ bool Claims(const Card& card, const Place& place);
 
 // False if the roster has this member at other URLs.
 bool IsRegisteredHere(const Card& self);
+bool IsRegisteredIn(const Roster& roster, const Card& card);
+
+// True if the member is not at its registered URLs, and its list says where the voters are now.
+bool HasMoved(const Roster& roster, const Card& card);
 
 // True if `self` would still meet `other` with an empty directory.
 bool CanJoin(const Card& self, const Card& other);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "glog/logging.h"
 #include "server/start/rules.h"
 
 namespace server::start {
@@ -25,7 +26,11 @@ absl::StatusOr<Decision> Starter::Next() {
   for (;;) {
     Decision decision = Decide(facts_);
     ASSIGN_OR_RETURN(const bool has_fetched, Fetch(decision));
-    if (!has_fetched) return decision;
+    if (has_fetched) continue;
+    const bool ends = decision.action == Action::kWait || decision.action == Action::kRefuse;
+    CHECK(!ends || decision.advice.reason() != datum::inspect::NO_REASON) << decision.why;
+    if (decision.action != Action::kListen) facts_.advice = decision.advice;
+    return decision;
   }
 }
 
@@ -39,6 +44,11 @@ absl::StatusOr<bool> Starter::Fetch(const Decision& decision) {
       ASSIGN_OR_RETURN(facts_.unnoted, host_->ReadLog());
       return true;
     }
+    case Action::kReadContents:
+      facts_.contents = host_->ReadContents();
+      // The others must see it before they give advice.
+      facts_.answers.reset();
+      return true;
     case Action::kReadBackups:
       facts_.backups = host_->ReadBackups();
       traces_due_ = clock_->Now() + kTracesLifetime;
@@ -120,6 +130,7 @@ absl::StatusOr<bool> Starter::CarryOut(const Decision& decision) {
       facts_.staged.reset();
       facts_.source.reset();
       facts_.unnoted.reset();
+      facts_.contents.reset();
       facts_.first_start.reset();
   }
   facts_.answers.reset();

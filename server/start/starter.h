@@ -28,6 +28,7 @@ class Host {
   virtual absl::StatusOr<Directory> Inspect() = 0;
   virtual std::optional<uint64_t> FreeBytes() = 0;
   virtual absl::StatusOr<UnnotedEntries> ReadLog() = 0;
+  virtual Contents ReadContents() = 0;
   virtual Traces ReadBackups() = 0;
   virtual Traces ReadArchive() = 0;
   virtual absl::StatusOr<FirstStart> PlanFirstStart(const Identity& identity) = 0;

@@ -78,7 +78,8 @@ absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& cont
 }  // namespace
 
 std::string ChooseDataDirectory(const Config& config) {
-  if (!config.data_dir_is_default || !OwnData(config.data_dir).empty()) return config.data_dir;
+  if (!config.data_dir_is_default || !OwnData(DataFolderOf(config.data_dir)).empty())
+    return config.data_dir;
   std::string etcds = absl::StrCat(absl::StripSuffix(config.data_dir, ".datum"), ".etcd");
   const bool is_taken = Exists(absl::StrCat(etcds, "/", kMemberMark)) || !OwnData(etcds).empty();
   const bool is_wanted = config.takeover == "on" && Exists(etcds + "/member");

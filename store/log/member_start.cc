@@ -15,10 +15,7 @@
 namespace store {
 namespace {
 
-constexpr char kNobodyHasACopy[] =
-    "This member is the only voter, so no other member has a copy. Move its directory aside and "
-    "keep it. Restore a backup. Or start a new cluster from a snapshot of this member, without the "
-    "lost data";
+constexpr char kNobodyHasACopy[] = "This member is the only voter, so no other member has a copy";
 
 // The first boot number of a member that may have had another data directory before. It must be
 // higher than the boot numbers of that directory. These are low, because the leader records the

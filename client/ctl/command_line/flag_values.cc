@@ -2,6 +2,7 @@
 
 #include "client/ctl/command_line/flag_values.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -40,6 +41,39 @@ bool IsPlainWord(const CLI::App* command, const std::string& word) {
          CommandAfter(command, word) == command;
 }
 
+bool HasFlagBelow(const CLI::App* command, const std::string& word) {
+  return std::ranges::any_of(command->get_subcommands({}), [&](const CLI::App* below) {
+    return FindFlag(below, word) != nullptr || HasFlagBelow(below, word);
+  });
+}
+
+// etcd's tools also take the flags of a command before its name.
+std::vector<std::string> WithFlagsBehindCommand(const CLI::App& app,
+                                                const std::vector<std::string>& line) {
+  std::vector<std::string> words;
+  std::vector<std::string> early;
+  const CLI::App* command = &app;
+  auto word = line.begin();
+  for (; word != line.end() && !command->get_subcommands({}).empty(); ++word) {
+    const CLI::Option* const flag = FindLastFlag(command, *word);
+    const bool is_early = flag == nullptr && HasFlagBelow(command, *word);
+    const bool may_take_next = word->find('=') == std::string::npos && word + 1 != line.end();
+    const bool takes_next =
+        may_take_next &&
+        (is_early ? !word[1].starts_with('-') && CommandAfter(command, word[1]) == command
+                  : flag != nullptr && flag->get_items_expected_min() > 0 &&
+                        (word->size() == 2 || (*word)[1] == '-'));
+    std::vector<std::string>& to = is_early ? early : words;
+    to.push_back(*word);
+    command = CommandAfter(command, *word);
+    if (takes_next) to.push_back(*++word);
+  }
+  if (!command->get_subcommands({}).empty()) return line;
+  words.insert(words.end(), early.begin(), early.end());
+  words.insert(words.end(), word, line.end());
+  return words;
+}
+
 std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::string>& global) {
   std::vector<std::string> flags;
   for (const auto& [name, value] : global) {
@@ -67,8 +101,9 @@ std::vector<std::string> LongFlagsOf(const CLI::App* command) {
 }
 
 absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
-                                               const std::vector<std::string>& line,
+                                               const std::vector<std::string>& given,
                                                bool allows_space) {
+  const std::vector<std::string> line = WithFlagsBehindCommand(app, given);
   PairedLine paired;
   std::multimap<std::string, std::string> global;
   absl::Status slip;

@@ -32,6 +32,9 @@ constexpr char kSettingsFrame = 4;
 // A cause is used for this long, because the client tries each endpoint several times.
 constexpr absl::Duration kCauseLifetime = absl::Seconds(5);
 
+constexpr char kNoGrpc[] =
+    "the server does not answer in gRPC. If the member waits, `datumctl inspect` says why";
+
 struct Outcome {
   // Why there is no TCP connection. Empty if there is one.
   std::string unreachable;
@@ -90,7 +93,7 @@ std::string CauseOfPlainText(const std::string& address, absl::Time deadline) {
   if (secure.speaks_http2 || absl::StartsWith(secure.why_closed, "remote error: tls:")) {
     return "the server expects TLS, but this client sends plain text";
   }
-  return "the server does not answer in gRPC";
+  return kNoGrpc;
 }
 
 // `error` is a text of rpc/tls.
@@ -127,7 +130,7 @@ std::string CauseOfTls(const std::string& address, const TlsOptions& tls, absl::
   if (!has_spoken_tls && Try(address, nullptr, deadline).speaks_http2) {
     return "the server does not use TLS, but this client does";
   }
-  if (secure.why_closed.empty()) return "the server does not answer in gRPC";
+  if (secure.why_closed.empty()) return kNoGrpc;
   return Explain(secure.why_closed, tls);
 }
 

@@ -72,6 +72,8 @@ void AddSnapshotVerbs(CLI::App* app, Arguments* arguments) {
   AddRestoreFlags(restore, snapshot);
   restore->add_flag("--skip-hash-check", snapshot->skip_hash_check,
                     "accept a file without a hash, copied from a data directory of etcd");
+  for (const char* name : {"--wal-dir", "--initial-memory-map-size"})
+    restore->add_option(name)->description("accepted as by etcdutl, without effect");
   AddNote(
       restore,
       "Run this command once for each member, with the same file, --initial-cluster and token.\n"

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command `inspect`, which reads data directories and needs no server.
+// The command `inspect`. With data directories, it needs no server.
 
 #include <algorithm>
 #include <iostream>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/commands.h"
+#include "client/ctl/operations/inspect_members.h"
 #include "client/ctl/table.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/layout/sealed.h"
@@ -63,9 +66,19 @@ void PrintCopies(const std::vector<server::Copy>& copies,
   }
   PrintTable({"COPY", "MEMBER", "HISTORY", "REVISION", "TERM", "INDEX", "LAST WRITE"}, rows,
              &std::cout);
+  std::set<std::string> unseen;
+  for (const server::Copy* copy : newest) unseen.insert(copy->voters.begin(), copy->voters.end());
+  for (const server::Copy& copy : copies) unseen.erase(copy.member);
   for (const server::Copy* copy : newest) {
-    std::cout << (newest.size() == 1 ? "Newest: " : "May be the newest: ")
+    std::cout << (newest.size() > 1 ? "May be the newest: "
+                  : unseen.empty()  ? "Newest: "
+                                    : "Newest of these: ")
               << base::Printable(copy->path) << "\n";
+  }
+  if (!unseen.empty()) {
+    std::cout
+        << base::Printable(absl::StrJoin(unseen, ", "))
+        << " may have newer data. Without a directory, `datumctl inspect` asks all members.\n";
   }
   if (newest.size() > 1)
     std::cout
@@ -73,6 +86,7 @@ void PrintCopies(const std::vector<server::Copy>& copies,
 }
 
 Exit RunInspect(Command* command, const std::vector<std::string>& directories) {
+  if (directories.empty()) return InspectMembers(command);
   std::vector<server::Copy> copies;
   for (const std::string& directory : directories) {
     ASSIGN_OR_RETURN(const auto found, server::FindCopies(directory));
@@ -101,14 +115,17 @@ Exit RunInspect(Command* command, const std::vector<std::string>& directories) {
 
 void AddInspect(CLI::App* parent, Arguments* arguments) {
   const auto wanted = std::make_shared<std::vector<std::string>>();
-  CLI::App* inspect = AddVerb(parent, "inspect",
-                              "Lists the copies of data in data directories, and names the newest",
-                              {With(RunInspect, wanted), kNoFields | kOffline}, arguments);
-  inspect->add_option("directories", *wanted, "those of stopped or waiting members")->required();
+  CLI::App* inspect =
+      AddVerb(parent, "inspect",
+              "Shows the state and the data of each member, and what to run if they do not serve",
+              {With(RunInspect, wanted), kNoFields}, arguments);
+  inspect->add_option("directories", *wanted, "read these data directories, and ask no member");
+  inspect->callback([=] { arguments->traits |= wanted->empty() ? 0 : kOffline; });
   AddNote(inspect,
-          "It also lists the copies that are set aside there, and changes nothing.\nIt exits with "
-          "1 if it cannot read all copies.");
-  AddExamples(inspect, {"inspect n1.datum n2.datum"});
+          "It needs no quorum, and changes nothing. With authentication, it is for root.\nWith "
+          "directories, it also lists the copies that are set aside there, and exits with\n1 if it "
+          "cannot read all copies.");
+  AddExamples(inspect, {"inspect", "inspect n1.datum n2.datum"});
 }
 
 }  // namespace client

@@ -38,6 +38,7 @@ without the values that chart 0.2.0 lacks: (.Values.a).b is empty if there is no
 {{- end }}
 {{- $_ = set $cluster "patterns" (join "," $patterns) }}
 {{- $_ = set $cluster "token" (printf "%s.%s" $cluster.instance .Release.Namespace) }}
+{{- $_ = set $cluster "release" .Release.Name }}
 {{- $_ = set $cluster "restoreId" (include "datum.text" (.Values.restore).id) }}
 {{- /* Other charts keep a host beside `enabled: false`, which must expose nothing. */}}
 {{- $_ = set $cluster "hasIngress" (and (.Values.ingress).host (ne (toString (.Values.ingress).enabled) "false")) }}

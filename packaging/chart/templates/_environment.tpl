@@ -8,6 +8,7 @@
 - {name: ETCD_AUTO_MEMBERS, value: {{ quote .cluster.patterns }}}
 {{- /* A constant, so that a change of `readers` restarts no voter. */}}
 - {name: ETCD_MAX_LEARNERS, value: "64"}
+- {name: DATUM_HELM_RELEASE, value: {{ quote .cluster.release }}}
 {{- if .cluster.client.secret }}
 - {name: ETCDCTL_ENDPOINTS, value: "https://$(POD_NAME).{{ .group.domain }}:2379"}
 - {name: ETCDCTL_CACERT, value: /etc/datum/client/ca.crt}

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <filesystem>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -53,28 +55,37 @@ void AddPromises(const store::Promises& promises, Directory* directory) {
 
 }  // namespace
 
+std::string AbsolutePath(const std::string& path) {
+  std::error_code error;
+  return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
+}
+
 absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir) {
   Directory directory;
+  directory.path = AbsolutePath(data_dir);
   directory.notes.mutable_segments();
   // DataDir::Open says what is wrong with a path that cannot be listed.
   if (NamesIn(data_dir).empty()) return directory;
   const std::vector<std::string> files = OwnData(data_dir);
   directory.has_files = !files.empty();
-  directory.has_data = std::ranges::any_of(
-      files, [](const std::string& name) { return name == "log" || name.starts_with("state-"); });
+  directory.has_data = HasLogOrState(data_dir);
   directory.has_unfinished_swap = HasUnfinishedSwap(data_dir);
   directory.has_unfinished_import = Exists(absl::StrCat(data_dir, "/", kUnfinishedRestore));
   directory.has_unfinished_takeover = Exists(absl::StrCat(data_dir, "/", kVoteFile));
   ASSIGN_OR_RETURN(directory.standby, StandbyIn(data_dir));
   ASSIGN_OR_RETURN(directory.folder, MemberFolder::Read(data_dir));
   directory.has_kept_database = Exists(directory.folder.kept_database());
+  directory.has_unfinished_import |= Exists(directory.folder.restoring());
   base::PosixFileSystem disk;
   directory.noted_revision = NotedRevision(data_dir);
   directory.one_owner = CheckOneOwner(data_dir);
+  if (!directory.one_owner.ok()) directory.trust_file = TrustFileOf(directory.path);
   const auto promises = PeekPromises(&disk, data_dir);
   if (absl::IsDataLoss(promises.status())) return directory;
   RETURN_IF_ERROR(promises.status());
   AddPromises(**promises, &directory);
+  directory.was_emptied =
+      (*promises)->boots() > 0 && !directory.has_data && !Exists(data_dir + "/meta");
   if (directory.one_owner.ok())
     NoteSegments(data_dir, directory.identity.data_dir_uuid(), &directory.notes);
   directory.trail = ReadTrailFile(data_dir);

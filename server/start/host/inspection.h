@@ -13,6 +13,9 @@
 
 namespace server::start {
 
+// Without a slash at the end.
+std::string AbsolutePath(const std::string& path);
+
 // Without the copy of its promises, the directory seems to have no member.
 absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir);
 

@@ -44,7 +44,7 @@ LocalHost::~LocalHost() {
 }
 
 absl::Status LocalHost::Lock() {
-  if (directory_ != nullptr || config_.dry_run) return absl::OkStatus();
+  if (directory_ != nullptr || is_read_only()) return absl::OkStatus();
   auto opened = DataDir::Open(config_.data_dir);
   // An interrupted restore may have filled the disk.
   if (absl::IsResourceExhausted(opened.status())) {
@@ -82,6 +82,19 @@ std::optional<uint64_t> LocalHost::FreeBytes() {
 }
 
 absl::StatusOr<UnnotedEntries> LocalHost::ReadLog() { return InspectLog(config_.data_dir); }
+
+Contents LocalHost::ReadContents() {
+  const Copy copy = CopyIn(config_.data_dir);
+  Contents contents;
+  users_ = copy.read.ok() ? copy.users : nullptr;
+  if (users_ == nullptr) return contents;
+  contents.set_revision(copy.revision);
+  contents.set_last_write_ms(copy.time_ms);
+  contents.set_term(copy.term);
+  contents.set_index(copy.index);
+  contents.set_has_authentication(copy.has_authentication);
+  return contents;
+}
 
 Traces LocalHost::ReadBackups() { return TracesInBackups(config_); }
 
@@ -170,7 +183,7 @@ absl::StatusOr<Staged> LocalHost::Stage(const Identity& identity, const RestoreP
 void LocalHost::Unstage() { RemoveWorkDirectory(config_.data_dir); }
 
 absl::Status LocalHost::Record(const Decision& decision) {
-  if (config_.dry_run) return absl::OkStatus();
+  if (is_read_only()) return absl::OkStatus();
   RETURN_IF_ERROR(Lock());
   if (promises_ == nullptr) {
     auto opened = OpenPromises(&files_, *directory_);
@@ -218,6 +231,8 @@ absl::Status LocalHost::Change(const Decision& decision, const Directory& direct
       return archive::CompletePromotion(config_);
     case Action::kWipe:
       return SwapForNothing(config_.data_dir, directory.folder.mark, decision.why.c_str());
+    case Action::kAdopt:
+      return SwapForRestored(config_.data_dir);
     case Action::kForce:
       return ForceNewCluster(config_);
     case Action::kMove:

@@ -3,7 +3,7 @@
 // local_host.h: the real disks and the real network of a start.
 //
 // With --dry-run it opens no port, takes no lock, and writes only temporary files elsewhere. The
-// caller must then not call Stage or Change.
+// caller must then not call Stage, and Change only on a copy.
 //
 // Threads: one.
 
@@ -18,6 +18,7 @@
 
 #include "base/file.h"
 #include "server/archive/objects/object_store.h"
+#include "server/backups/copies.h"
 #include "server/disk/data_dir.h"
 #include "server/start/host/lookout.h"
 #include "server/start/starter.h"
@@ -34,6 +35,8 @@ struct Surroundings {
   std::function<bool()> stop_asked;
   // See TakeoverContext::on_progress.
   std::function<void()> takes_over;
+  // The data directory is a dry run's own copy.
+  bool is_copy = false;
 };
 
 class LocalHost final : public Host {
@@ -46,6 +49,7 @@ class LocalHost final : public Host {
   absl::StatusOr<Directory> Inspect() override;
   std::optional<uint64_t> FreeBytes() override;
   absl::StatusOr<UnnotedEntries> ReadLog() override;
+  Contents ReadContents() override;
   Traces ReadBackups() override;
   Traces ReadArchive() override;
   absl::StatusOr<FirstStart> PlanFirstStart(const Identity& identity) override;
@@ -58,10 +62,13 @@ class LocalHost final : public Host {
   absl::Status Record(const Decision& decision) override;
   absl::Status Change(const Decision& decision, const Directory& directory) override;
 
+  // Those that ReadContents has found. Null before, and if the data cannot be read.
+  const std::shared_ptr<const store::AuthView>& users() const { return users_; }
   // See TakeOverDirectory.
   std::shared_ptr<void> etcd_lock() const { return etcd_lock_; }
 
  private:
+  bool is_read_only() const { return config_.dry_run && !around_.is_copy; }
   absl::Status Lock();
   absl::Status Swap(const Decision& decision);
   // An empty directory, which is deleted with the last copy of the result.
@@ -75,6 +82,7 @@ class LocalHost final : public Host {
   std::unique_ptr<store::Promises> promises_;
   std::shared_ptr<void> etcd_lock_;
   std::optional<int64_t> highest_revision_;
+  std::shared_ptr<const store::AuthView> users_;
   Lookout lookout_;
   std::mutex mutex_;
   EarlyAnswers answers_;  // guarded by mutex_

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// start.h: runs the starter on this host until the server can open its data, or says what it would
-// do (--dry-run).
+// start.h: runs the starter on this host until the server can open its data.
 //
 // Threads: one, which it may block for long.
 // Errors:  Cancelled; InvalidArgument for wrong flags; FailedPrecondition if the start is refused;
@@ -9,9 +8,9 @@
 
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
-#include <ostream>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -20,19 +19,25 @@
 
 namespace server::start {
 
+inline constexpr base::Duration kRoundPause = std::chrono::milliseconds(100);
+
 struct Started {
   bool is_standby = false;
-  Notes notes;
+  Facts facts;
   // See TakeOverDirectory.
   std::shared_ptr<void> etcd_lock;
 };
 
-// `observe` gets each decision before it is carried out.
-absl::StatusOr<Started> RunStart(const Surroundings& around,
-                                 const std::function<void(const Decision&)>& observe);
+// Gets each decision before it is carried out. `users`: see LocalHost::users.
+using Observe = std::function<void(const Decision& decision, const Facts& facts,
+                                   const std::shared_ptr<const store::AuthView>& users)>;
+absl::StatusOr<Started> RunStart(const Surroundings& around, const Observe& observe);
 
-absl::Status DescribeStart(const Surroundings& around, std::ostream* out);
+// Adds the advice to an error of Storage::Open. `facts` are those of the start.
+absl::Status WithAdvice(const Surroundings& around, Facts facts, const absl::Status& opened);
 
+void LogSpentFlags(const Facts& facts);
+absl::Status ErrorOf(const Decision& refusal);
 std::string LogLineOf(const Decision& decision);
 
 }  // namespace server::start

@@ -31,7 +31,7 @@ func TestTwoWipedMembersDoNotFormANewCluster(t *testing.T) {
 	must.Succeed(d.t, first.Wipe())
 	must.Succeed(d.t, first.Launch())
 	// The log has the exact commands to run when there is a leader.
-	d.said(first, `has no leader.*etcdctl member remove [0-9a-f]+ && etcdctl member add `+first.Name)
+	d.said(first, `waiting to join.*reason=NO_QUORUM`)
 	must.Succeed(d.t, survivor.Pause())
 	must.Succeed(d.t, first.Kill9())
 	must.Succeed(d.t, first.Launch())

@@ -31,7 +31,7 @@ func TestTwoMembersWaitForTheSurvivorAndGoOnFromIt(t *testing.T) {
 	s.Stop(1)
 	s.Lose(0, 2)
 	s.Start(0, 2)
-	s.Wait(`all members to run without data.*start the members that are down`, 0, 2)
+	s.Wait(`all members to run without data.*on p1: start the member`, 0, 2)
 	s.Start(1)
 	s.Wait(`may be the last copy.*--restore-from=members`, 0, 2)
 	s.Restore("a", "members")

@@ -165,7 +165,7 @@ func TestAMemberOutsideOfThePatternsMustBeAddedByHand(t *testing.T) {
 	s := statefulset.StartNew(t, 1, "--auto-members=http://*.invalid:2380")
 	s.Size = 2
 	s.Start(1)
-	s.Wait("to add it: etcdctl member add p1", 1)
+	s.Wait("member add p1", 1)
 	s.Ctl("member", "add", "p1", "--peer-urls="+s.Pods[1].PeerURL)
 	s.Whole()
 }

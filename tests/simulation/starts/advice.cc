@@ -4,13 +4,19 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "server/backups/copies.h"
+#include "server/start/advice.h"
 #include "tests/simulation/starts/members.h"
 
 namespace server::start::simulation {
@@ -40,105 +46,100 @@ const Machine* Inspect(const Site& site) {
                         : site.world.At(std::ranges::max(newest, {}, &Copy::time_ms)->path);
 }
 
+// Does what the first way of the first voter with advice says.
 class Reader {
  public:
   explicit Reader(Site* site) : site_(*site), world_(site->world) {}
 
-  // False if no log says what to do.
+  // False if no member says what to do.
   bool FollowOne() {
-    if (Says("free disk space") != nullptr || Says("No space left") != nullptr) {
-      for (Machine& machine : world_.machines) machine.is_full = false;
-    } else if (Says("the archive is absent") != nullptr) {
-      world_.archive.is_absent = false;
-    } else if (Says("use --restore-from=member:NAME") != nullptr) {
-      Restore("member:" + Inspect(site_)->flags.name);
-    } else if (Says("to cancel, restart all") != nullptr) {
-      site_.settings.restore = {};
-      site_.RestartAll();
-    } else if (Machine* const doubtful = Says("move this directory aside")) {
-      Choose(doubtful);
-    } else if (Says("a new --restore-id") != nullptr || HasLostQuorum()) {
-      Restore(Survivor());
-    } else if (!site_.settings.has_auto_members && Says("etcdctl member add") != nullptr) {
-      // docs/operations/members.md: this flag replaces the command.
-      site_.settings.has_auto_members = true;
-      site_.RestartAll();
-    } else if (Machine* const moved = Says("etcdctl member update")) {
-      return UpdateUrl(*moved);
-    } else if (Machine* const removed = Removed()) {
-      MoveAside(removed);
-    } else {
-      return false;
+    for (Machine& machine : site_.voters()) {
+      const Advice advice = machine.last.advice;
+      for (const Way& way : advice.ways()) {
+        if (!IsPossible(way)) continue;
+        world_.Note("advice: " + Reason_Name(advice.reason()), &machine, advice.cause());
+        for (const Step& step : way.steps()) Take(step);
+        return true;
+      }
     }
-    return true;
+    return false;
   }
 
  private:
-  Machine* Says(const char* words) const {
-    for (Machine& machine : site_.voters()) {
-      const Decision& last = machine.last;
-      if (!absl::StrContains(absl::StrCat(last.why, last.others, last.help), words)) continue;
-      world_.Note(absl::StrCat("advice: ", words), &machine);
-      return &machine;
+  Machine* Named(const std::string& name) const {
+    const auto found = std::ranges::find(world_.machines, name, &Machine::name);
+    return found == world_.machines.end() || found->is_staging ? nullptr : &*found;
+  }
+
+  bool IsPossible(const Way& way) const {
+    return std::ranges::none_of(way.steps(), [&](const Step& step) {
+      const auto has = [&](const char* words) { return absl::StrContains(step.text(), words); };
+      // All hosts that are left run already.
+      const bool starts_silent =
+          step.kind() == Step::START && way.condition().ends_with(" can run");
+      return step.text() == "wait" || has("=FILE") || starts_silent ||
+             (has("from=archive") && world_.archive.log == nullptr) ||
+             (has("from=backups") &&
+              std::ranges::none_of(site_.voters(),
+                                   [](const Machine& one) { return one.backup != nullptr; })) ||
+             std::ranges::any_of(step.hosts(),
+                                 [&](const std::string& name) { return Named(name) == nullptr; });
+    });
+  }
+
+  void Take(const Step& step) {
+    world_.Note("step", nullptr, step.text());
+    if (absl::StrContains(step.text(), "--archive-url readable")) world_.archive.is_absent = false;
+    for (const std::string& name : step.hosts()) {
+      Machine* const host = Named(name);
+      if (absl::StrContains(step.text(), "free disk space")) host->is_full = false;
+      if (step.kind() == Step::STOP) Stop(&world_, host);
+      if (step.kind() == Step::RUN) Run({step.words().begin(), step.words().end()}, host);
+      if (step.kind() == Step::START || step.kind() == Step::START_WITHOUT) Restart(step, host);
     }
-    return nullptr;
   }
 
-  // Such a member logs `no commits`, and the table of docs/operations/emergencies.md applies.
-  bool HasLostQuorum() const {
-    return std::ranges::any_of(site_.voters(),
-                               [](const Machine& one) { return one.running != nullptr; }) &&
-           std::ranges::none_of(site_.voters(),
-                                [](const Machine& one) { return one.leader != nullptr; });
-  }
-
-  std::string Survivor() const {
-    if (Inspect(site_) != nullptr) return "members";
-    if (site_.settings.has_archive && world_.archive.log != nullptr) return "archive";
-    const bool has_backup = std::ranges::any_of(
-        site_.voters(), [](const Machine& one) { return one.backup != nullptr; });
-    return has_backup ? "backups" : "empty";
-  }
-
-  void Restore(const std::string& from) {
-    site_.OrderRestore(from);
-    site_.RestartAll();
-  }
-
-  void Choose(Machine* doubtful) {
-    const Machine* const newest = Inspect(site_);
-    if (newest == doubtful) return Restore("member:" + newest->flags.name);
-    MoveAside(doubtful);
-  }
-
-  void MoveAside(Machine* machine) {
-    Stop(&world_, machine);
-    machine->disk = {};
-    site_.Restart(machine);
-  }
-
-  Machine* Leader() const {
-    return std::ranges::max_element(site_.voters(), {}, &Machine::leader)->leader;
-  }
-
-  // Without --auto-members, such a member ends, and says that it was removed.
-  Machine* Removed() const {
-    for (Machine& one : site_.voters()) {
-      if (!site_.settings.has_auto_members && Leader() != nullptr &&
-          Leader()->log()->membership->removed.contains(one.member_id()))
-        return &one;
-    }
-    return nullptr;
-  }
-
-  bool UpdateUrl(const Machine& moved) {
-    if (Leader() == nullptr) return false;
-    Commit(&world_, Leader(), NextEntry(Leader()->log(), [&](Membership* next) {
-      for (auto& [id, member] : next->members) {
-        if (member.name == moved.flags.name) member.peer_urls = {moved.url};
+  void Restart(const Step& step, Machine* host) {
+    Config flags =
+        host->flags.initial_cluster.empty() ? site_.FlagsOf(*host, site_.settings) : host->flags;
+    for (const std::string& word : step.words()) {
+      const std::pair<std::string, std::string> flag =
+          absl::StrSplit(word, absl::MaxSplits('=', 1));
+      const std::map<std::string, std::string*> texts = {
+          {"--restore-id", &flags.restore.id},
+          {"--restore-from", &flags.restore.from},
+          {"--initial-cluster", &flags.initial_cluster},
+          {"--initial-cluster-state", &flags.initial_cluster_state},
+          {"--initial-cluster-token", &flags.initial_cluster_token}};
+      if (flag.first == "--force-new-cluster") {
+        flags.force_new_cluster = flag.second != "false";
+      } else {
+        *texts.at(flag.first) = flag.second;
       }
+    }
+    world_.Require(flags.restore.id.empty() || !flags.force_new_cluster,
+                   "the advice has flags that exclude each other", *host);
+    Start(&world_, host, flags);
+  }
+
+  void Run(const std::vector<std::string>& words, Machine* host) {
+    if (words[0] == "mv") {
+      host->disk = {};
+      return;
+    }
+    Machine* const leader = host->leader;
+    const auto verb = std::ranges::find(words, "member") + 1;
+    if (leader == nullptr) return;
+    const std::string url(absl::StripPrefix(words.back(), "--peer-urls="));
+    uint64_t id = 0;
+    if (!absl::SimpleHexAtoi(verb[1], &id)) id = world_.random.Next();
+    Commit(&world_, leader, NextEntry(leader->log(), [&](Membership* next) {
+      if (*verb == "remove") next->removed.insert(next->members.extract(id).key());
+      if (*verb == "update") next->members.at(id).peer_urls = {url};
+      if (*verb == "add")
+        next->members[id] = {
+            .id = id, .peer_urls = {url}, .is_learner = true, .votes_when_ready = true};
     }));
-    return true;
   }
 
   Site& site_;
@@ -151,6 +152,7 @@ void FollowAdvice(Site* site) {
   constexpr int kStepsMax = 16;
   World& world = site->world;
   world.Note("repair");
+  world.needs_advice = true;
   for (Machine& machine : world.machines) {
     machine.is_cut_off = false;
     Stop(&world, &machine);

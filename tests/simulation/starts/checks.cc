@@ -13,7 +13,8 @@ size_t VotersOf(const Log& log) { return log->membership->configuration().voters
 bool Expects(const Machine& one, const Machine& other) {
   if (&one == &other || !World::Reaches(one, other)) return false;
   const Member* const member = one.log()->membership->FindByUrls({other.url});
-  return member != nullptr && member->name == other.flags.name && member->id != one.member_id();
+  return member != nullptr && !one.moves.contains(member->id) && member->name == other.flags.name &&
+         member->id != one.member_id();
 }
 
 // Readers, and voters that the list has dropped, may have outlived the listed members.
@@ -29,6 +30,14 @@ void CheckUnlisted(World* world, const Machine& machine, const Log& restored) {
     world->Require(machine.flags.restore.from != "members" || HasWritesOf(restored, other.log()),
                    "1: a restore from members drops the writes of an unlisted member", other);
   }
+}
+
+void EndHistory(World* world, const std::vector<Machine*>& parties, const Log& log) {
+  const size_t outside = std::ranges::count_if(log->membership->members, [&](const auto& one) {
+    return !one.second.is_learner &&
+           std::ranges::count(parties, world->At(one.second.peer_urls[0])) == 0;
+  });
+  log->history->is_ended |= outside <= VotersOf(log) / 2;
 }
 
 }  // namespace
@@ -73,16 +82,17 @@ void CheckCommit(World* world, Machine* machine, uint64_t attempt, const Log& re
     data.gave_way_to = restored->history;
     is_remembered |=
         party == machine && !party->flags.backup.directory.empty() && party->marks.contains(id);
+    // A member that has only just joined knows its cluster, but has no entry.
+    for (const Machine& other : world->machines) {
+      if (data.log == nullptr && other.log() != nullptr &&
+          other.log()->membership->Find(party->member_id()) != nullptr)
+        EndHistory(world, parties, other.log());
+    }
     if (data.log == nullptr) continue;
     is_remembered |= data.log->history->restore_ids.contains(id);
     world->Require(restored->revision > data.log->revision, "5: a restore uses revisions again",
                    *party);
-    const size_t outside =
-        std::ranges::count_if(data.log->membership->members, [&](const auto& one) {
-          return !one.second.is_learner &&
-                 std::ranges::count(parties, world->At(one.second.peer_urls[0])) == 0;
-        });
-    data.log->history->is_ended |= outside <= VotersOf(data.log) / 2;
+    EndHistory(world, parties, data.log);
   }
   CheckUnlisted(world, *machine, restored);
   world->Require(!is_remembered, "2: an old --restore-id acts", *machine);

@@ -12,8 +12,10 @@
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
 #include "server/start/agreement.h"
+#include "server/start/member_advice.h"
 #include "server/start/member_rules.h"
 #include "server/start/roster.h"
+#include "server/start/sides.h"
 #include "tests/simulation/starts/checks.h"
 #include "tests/simulation/starts/sim_host.h"
 
@@ -60,6 +62,13 @@ std::pair<uint64_t, uint64_t> LastOf(const Machine& machine) {
                                   : std::pair(machine.log()->term, machine.log()->index);
 }
 
+// PeerBook::Peers.
+std::string UrlOf(const Member& member, const Machine& caller) {
+  const auto moved = caller.moves.find(member.id);
+  if (moved == caller.moves.end()) return member.peer_urls[0];
+  return moved->second.empty() ? "" : moved->second[0];
+}
+
 // The members that would follow it, with itself. None if they are no quorum.
 std::vector<Machine*> FollowersOf(World* world, Machine* candidate) {
   const auto membership = MembersOf(*candidate);
@@ -68,11 +77,11 @@ std::vector<Machine*> FollowersOf(World* world, Machine* candidate) {
   std::vector<Machine*> followers;
   int margin = 0;
   for (const auto& [id, member] : membership->members) {
-    Machine* const other = id == self->id ? candidate : world->At(member.peer_urls[0]);
+    Machine* const other = id == self->id ? candidate : world->At(UrlOf(member, *candidate));
     const bool is_connected =
         other == candidate ||
         (other->running != nullptr && other->leader == nullptr && other->member_id() == id &&
-         self->peer_urls[0] == candidate->url && World::Reaches(*candidate, *other) &&
+         UrlOf(*self, *other) == candidate->url && World::Reaches(*candidate, *other) &&
          Accepts(*other, *candidate) && Accepts(*candidate, *other));
     // raft::HasCommitted.
     const bool is_ahead = is_connected && LastOf(*other) > LastOf(*candidate);
@@ -103,6 +112,7 @@ const Facts& CurrentFacts(Machine* machine) {
                    LastOf(*machine).second};
   facts.free_bytes = machine->host->FreeBytes();
   facts.unnoted = UnnotedEntries();
+  facts.contents = machine->host->ReadContents();
   if (log != nullptr && log->index != facts.directory.trail.index())
     facts.directory.trail = TrailOf(log);
   if (log != nullptr && log->membership->index.value() != facts.roster().index())
@@ -130,6 +140,8 @@ void Open(World* world, Machine* machine) {
   data.gave_way_to = nullptr;
   machine->starter = nullptr;
   machine->noted = nullptr;
+  const Card self = CardOf(CurrentFacts(machine));
+  machine->moves = MovesIn(self, {.card = &self});
   Elect(world);
 }
 
@@ -181,7 +193,7 @@ void StepStart(World* world, Machine* machine) {
                     absl::StrCat(decision.event, ": ", decision.why, " ", decision.others));
       machine->last = decision;
     }
-    if (action == Action::kRefuse) return;
+    if (action == Action::kRefuse) return machine->early.reset();
     if (action == Action::kOpen) return Open(world, machine);
     if (!machine->starter->CarryOut(decision).ok() ||
         (!pauses && action != Action::kAskToJoin && world->random.Chance(world->kill_chance))) {
@@ -198,10 +210,13 @@ void Lead(World* world, Machine* leader) {
   for (Machine& other : world->machines) {
     if (other.leader != leader) continue;
     const Member& member = *leader->log()->membership->Find(other.member_id());
-    if (!member.data_dir_uuid.empty() && !member.is_catching_up()) continue;
+    if (!member.data_dir_uuid.empty() && !member.is_catching_up() &&
+        member.name == other.flags.name)
+      continue;
     Commit(world, leader, NextEntry(leader->log(), [&](Membership* next) {
              Member& changed = next->members.at(member.id);
              changed.data_dir_uuid = other.disk.data.identity.data_dir_uuid();
+             changed.name = other.flags.name;
              changed.is_learner &= !changed.votes_when_ready;
            }));
   }
@@ -255,10 +270,21 @@ void Watch(World* world, Machine* machine) {
       facts.running->has_source_of = answer->restore_offer().order();
   }
   const std::optional<Decision> decision = Reconsider(facts);
+  if (!decision) {
+    const Card self = CardOf(facts);
+    const Moves moves = MovesIn(self, Sides(self, answers).own);
+    const bool has_asked_all = machine->leader == nullptr || !machine->moves.empty();
+    if (has_asked_all && std::exchange(machine->moves, moves) != moves) {
+      world->Note("follow moves", machine, absl::StrCat(moves.size()));
+      Elect(world);
+    }
+    if (world->needs_advice)
+      machine->last.advice = AdviseRunning(facts).value_or(Decision()).advice;
+  }
   facts.answers.reset();
   if (!decision) return;
   if (decision->action == Action::kWait && decision->notes.has_rival()) {
-    machine->last.help = decision->help;
+    machine->last.advice = decision->advice;
     return;
   }
   world->Note("stop serving", machine, decision->why);
@@ -272,10 +298,12 @@ void Watch(World* world, Machine* machine) {
 void Admit(World* world, Machine* leader, const IntroduceRequest& request,
            IntroduceResponse* answer) {
   using Kind = LeaderDecision::Kind;
-  const LeaderDecision decision = DecideIntroduction(
-      {answer->cluster_id(), *leader->log()->membership, /*replaces=*/true,
-       [&](uint64_t id) { return IsConnected(*world, leader, id); }, leader->flags.auto_members},
-      request);
+  const LeaderDecision decision =
+      DecideIntroduction({answer->cluster_id(), *leader->log()->membership, /*replaces=*/true,
+                          [&](uint64_t id) { return IsConnected(*world, leader, id); },
+                          leader->flags.auto_members, leader->running->listed,
+                          answer->restore_ids().empty() ? "" : *answer->restore_ids().rbegin()},
+                         request);
   answer->set_why(decision.why);
   answer->set_outcome(decision.kind == Kind::kRefuse ? IntroduceResponse::REFUSED
                                                      : IntroduceResponse::BOUND);

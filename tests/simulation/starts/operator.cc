@@ -38,6 +38,10 @@ class Operator {
         {"job: force", &Operator::Force},
         {"job: add a reader", &Operator::AddReader},
         {"job: add backups", &Operator::AddBackups},
+        {"job: rename", &Operator::Rename},
+        {"job: new addresses", &Operator::Move},
+        {"job: wipe in turn", &Operator::WipeInTurn},
+        {"slip: run copies", &Operator::RunCopies},
         {"slip: typo", &Operator::Mistype},
         {"slip: old flags", &Operator::UseOldFlags},
         {"slip: second cluster", &Operator::RunAlone},
@@ -136,8 +140,9 @@ class Operator {
   }
 
   std::string AnySource() {
-    return Any(std::array{"members", "members", "member:n0", "saved.db", "saved.db", "empty",
-                          settings_.has_archive ? "archive" : "backups"});
+    return Any(std::array<std::string, 7>{"members", "members", "member:" + world_.machines[0].name,
+                                          "saved.db", "saved.db", "empty",
+                                          settings_.has_archive ? "archive" : "backups"});
   }
 
   void Restore() {
@@ -163,16 +168,34 @@ class Operator {
   void RestoreCopies() {
     Settings copied = {.size = random_.Between(1, std::min(settings_.size, Site::kStagingHosts))};
     copied.restore = {absl::StrCat("r", random_.Between(1, 4)),
-                      Any(std::array{"members", "member:n0", "saved.db"})};
+                      Any(std::array<std::string, 3>{"members", "member:" + world_.machines[0].name,
+                                                     "saved.db"})};
     for (size_t i = 0; i < copied.size; ++i) CopyHost(site_.voters()[i], &site_.staging()[i]);
     if (random_.Chance(0.3)) {
       Restore();
       Proceed();
     }
+    StartCopies(copied);
+  }
+
+  // The copies list only each other, while some originals are down.
+  void RunCopies() {
+    if (!IsPlain()) return;
+    const Settings copied = {.size = std::min(settings_.size, Site::kStagingHosts),
+                             .has_auto_members = false};
+    for (size_t i = 0; i < copied.size; ++i) {
+      CopyHost(site_.voters()[i], &site_.staging()[i]);
+      site_.staging()[i].disk = SnapshotOf(site_.voters()[i]);
+    }
+    StopSome();
+    StartCopies(copied);
+  }
+
+  void StartCopies(const Settings& copied) {
     std::vector<std::string> list;
     list.reserve(copied.size);
     for (size_t i = 0; i < copied.size; ++i)
-      list.push_back(absl::StrCat("n", i, "=", site_.staging()[i].url));
+      list.push_back(absl::StrCat(site_.voters()[i].name, "=", site_.staging()[i].url));
     for (size_t i = 0; i < copied.size; ++i) {
       Machine* const copy = &site_.staging()[i];
       Config flags = site_.FlagsOf(site_.voters()[i], copied);
@@ -239,6 +262,72 @@ class Operator {
     settings_.forced = &survivor;
     settings_.has_auto_members = true;
     site_.Restart(&survivor);
+  }
+
+  // True if only the voters run, as one cluster with their usual flags.
+  bool IsPlain() {
+    Settle(&world_);
+    return site_.Serves() && settings_.forced == nullptr &&
+           AnyVoter().log()->membership->members.size() == settings_.size &&
+           std::ranges::count(world_.machines, true, &Machine::should_run) ==
+               std::ssize(site_.voters()) &&
+           std::ranges::all_of(site_.voters(), [&](const Machine& one) {
+             return !one.is_cut_off && one.log()->membership->FindByUrls({one.url}) != nullptr &&
+                    one.flags.initial_cluster == site_.FlagsOf(one, settings_).initial_cluster &&
+                    one.flags.restore.id == settings_.restore.id;
+           });
+  }
+
+  void RequireServes(const char* rule) {
+    for (int round = 0; round < 3 && !site_.Serves(); ++round) {
+      world_.now += std::chrono::seconds(11);
+      Settle(&world_);
+    }
+    world_.Require(site_.Serves(), rule, site_.voters()[0]);
+  }
+
+  void Rename() {
+    if (!IsPlain()) return;
+    Machine& machine = AnyVoter();
+    machine.name += "x";
+    if (settings_.restore.from.starts_with("member:")) settings_.restore = {};
+    site_.RestartAll();
+    RequireServes("a renamed member does not serve");
+  }
+
+  void Move() {
+    if (!IsPlain()) return;
+    for (Machine& machine : site_.voters()) Stop(&world_, &machine);
+    const Log before = AnyVoter().log();
+    for (Machine* machine : SomeVoters()) machine->url.insert(machine->url.rfind(':'), "x");
+    site_.RestartAll();
+    for (size_t updates = 0; updates <= settings_.size; ++updates) {
+      Settle(&world_);
+      Machine* const leader =
+          std::ranges::max_element(site_.voters(), {}, &Machine::leader)->leader;
+      world_.Require(leader != nullptr, "members with new addresses elect no leader", AnyVoter());
+      if (leader == nullptr || updates == settings_.size) break;
+      const Machine& moved = site_.voters()[updates];
+      Commit(&world_, leader, NextEntry(leader->log(), [&](Membership* next) {
+        next->members.at(moved.member_id()).peer_urls = {moved.url};
+      }));
+    }
+    RequireServes("members with new addresses do not serve");
+    world_.Require(HasWritesOf(AnyVoter().log(), before), "a move loses writes", AnyVoter());
+  }
+
+  void WipeInTurn() {
+    if (!IsPlain() || settings_.has_backups || settings_.has_archive ||
+        !settings_.restore.id.empty())
+      return;
+    for (Machine& machine : site_.voters()) Stop(&world_, &machine);
+    site_.Restart(&site_.voters().back());
+    for (Machine& machine : site_.voters()) {
+      TakeDisk(&machine);
+      site_.Restart(&machine);
+      Settle(&world_);
+    }
+    RequireServes("members without data form no cluster");
   }
 
   void AddReader() { site_.Restart(&site_.reader()); }

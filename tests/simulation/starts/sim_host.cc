@@ -53,7 +53,8 @@ absl::Status SimHost::MayBeKilled() const {
 
 absl::StatusOr<Directory> SimHost::Inspect() {
   const Data& data = machine_.disk.data;
-  return Directory{.identity = data.identity,
+  return Directory{.path = "/data",
+                   .identity = data.identity,
                    .notes = ValidNotes(data.notes, data.identity, data.boots),
                    .trail = TrailOf(data.log),
                    .has_data = data.log != nullptr,
@@ -69,6 +70,17 @@ absl::StatusOr<UnnotedEntries> SimHost::ReadLog() {
   const Membership& newest = *machine_.log()->membership;
   return UnnotedEntries{
       0, newest.configuration().voters().size() > 1 ? UINT64_MAX : newest.index.value()};
+}
+
+Contents SimHost::ReadContents() {
+  Contents contents;
+  if (const Log& log = machine_.log()) {
+    contents.set_revision(log->revision);
+    contents.set_last_write_ms(log->last_write);
+    contents.set_term(log->term);
+    contents.set_index(log->index);
+  }
+  return contents;
 }
 
 Traces SimHost::ReadBackups() {
@@ -124,12 +136,17 @@ absl::StatusOr<IntroduceResponse> SimHost::Call(Machine* other,
   return absl::UnavailableError("down");
 }
 
+// HistoryWatch::Look.
+bool SimHost::IsLeftOut(const Machine& other) const {
+  return machine_.leader != nullptr && other.leader == machine_.leader && machine_.moves.empty();
+}
+
 Answers SimHost::Look(const Facts& facts, bool for_leader) {
   names_by_url_.clear();
   for (const auto& [name, urls] : ExpectedMembers(facts)) {
     for (const std::string& url : urls) {
       Machine* const other = world_.At(url);
-      if (machine_.leader != nullptr && other->leader == machine_.leader) continue;
+      if (IsLeftOut(*other)) continue;
       names_by_url_.emplace(url, name);
       if (World::Reaches(machine_, *other) && other->is_up())
         other->callers.insert(&machine_ - world_.machines.data());
@@ -137,7 +154,7 @@ Answers SimHost::Look(const Facts& facts, bool for_leader) {
   }
   std::erase_if(machine_.callers, [&](size_t number) {
     const Machine& caller = world_.machines[number];
-    return !caller.is_up() || (machine_.leader != nullptr && caller.leader == machine_.leader);
+    return !caller.is_up() || IsLeftOut(caller);
   });
   for (const size_t caller : machine_.callers)
     names_by_url_.emplace(world_.machines[caller].url, world_.machines[caller].flags.name);

@@ -25,6 +25,7 @@ class SimHost final : public Host {
   absl::StatusOr<Directory> Inspect() override;
   std::optional<uint64_t> FreeBytes() override;
   absl::StatusOr<UnnotedEntries> ReadLog() override;
+  Contents ReadContents() override;
   Traces ReadBackups() override;
   Traces ReadArchive() override;
   absl::StatusOr<FirstStart> PlanFirstStart(const Identity& identity) override;
@@ -41,6 +42,7 @@ class SimHost final : public Host {
   Log SourceOf(const std::string& from) const;
 
  private:
+  bool IsLeftOut(const Machine& other) const;
   absl::Status MayBeKilled() const;
   absl::StatusOr<IntroduceResponse> Call(Machine* other, const IntroduceRequest& request) const;
   void Force();

@@ -11,18 +11,20 @@ namespace server::start::simulation {
 
 Site::Site(World* in) : world(*in) {
   world.machines.resize(kVotersMax + 1 + kStagingHosts);
-  for (size_t i = 0; i < world.machines.size(); ++i)
+  for (size_t i = 0; i < world.machines.size(); ++i) {
     world.machines[i].url = absl::StrCat("http://h", i, ":1");
+    world.machines[i].name = absl::StrCat("n", i);
+  }
   for (Machine& machine : staging()) machine.is_staging = true;
 }
 
 Config Site::FlagsOf(const Machine& machine, const Settings& from) const {
   const size_t self = &machine - world.machines.data();
-  Config flags = {.name = absl::StrCat("n", self), .initial_advertise_peer_urls = {machine.url}};
+  Config flags = {.name = machine.name, .initial_advertise_peer_urls = {machine.url}};
   for (size_t i = 0; i < world.machines.size(); ++i) {
     if (i >= from.size && i != self) continue;
-    absl::StrAppend(&flags.initial_cluster, flags.initial_cluster.empty() ? "n" : ",n", i, "=",
-                    world.machines[i].url);
+    absl::StrAppend(&flags.initial_cluster, flags.initial_cluster.empty() ? "" : ",",
+                    world.machines[i].name, "=", world.machines[i].url);
   }
   if (from.has_auto_members || &machine == &reader()) flags.auto_members = {"http://*:1"};
   if (&machine == &reader()) {
@@ -62,7 +64,6 @@ void Site::Roll() const {
 
 void Site::OrderRestore(const std::string& from) {
   settings.restore = {absl::StrCat("r", ++restores_), from};
-  settings.has_auto_members = true;
   settings.forced = nullptr;
 }
 

@@ -28,7 +28,8 @@ store::Trail TrailOf(const Log& log) {
 }
 
 Machine* World::At(const std::string& url) {
-  return &*std::ranges::find(machines, url, &Machine::url);
+  const auto found = std::ranges::find(machines, url, &Machine::url);
+  return found == machines.end() ? &nowhere_ : &*found;
 }
 
 void World::Note(const std::string& kind, const Machine* machine, const std::string& more) {

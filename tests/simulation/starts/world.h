@@ -19,6 +19,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "server/replica/membership.h"
+#include "server/start/moves.h"
 #include "server/start/starter.h"
 
 namespace server::start::simulation {
@@ -83,6 +84,7 @@ struct Machine {
   uint64_t member_id() const { return disk.data.identity.member_id(); }
 
   std::string url;
+  std::string name;
   Config flags;
   Disk disk;
   // It runs copies, and is in no list of the other hosts.
@@ -102,6 +104,7 @@ struct Machine {
   Decision last;
   std::unique_ptr<Facts> running;
   Machine* leader = nullptr;
+  Moves moves;
   // The entry that its notes have followed.
   Log noted;
   std::set<size_t> callers;
@@ -121,6 +124,7 @@ class World final : public base::Clock {
 
   base::TimePoint Now() const override { return now; }
 
+  // A host that never runs, if none has this URL.
   Machine* At(const std::string& url);
   static bool Reaches(const Machine& a, const Machine& b) { return a.is_cut_off == b.is_cut_off; }
 
@@ -133,6 +137,8 @@ class World final : public base::Clock {
   base::TimePoint now;
   std::vector<Machine> machines;
   Archive archive;
+  // Members that run compute theirs only then, because it costs time.
+  bool needs_advice = false;
   double kill_chance = 0;
   int64_t writes = 0;
   uint64_t terms = 1;
@@ -143,6 +149,7 @@ class World final : public base::Clock {
 
  private:
   const bool prints_;
+  Machine nowhere_;
 };
 
 }  // namespace server::start::simulation

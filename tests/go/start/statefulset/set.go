@@ -335,7 +335,7 @@ func (s *Set) Files(pattern string) []string {
 	return must.Return[[]string](s.T)(filepath.Glob(filepath.Join(s.Home, pattern)))
 }
 
-const Yields = "member does not serve.*datumctl inspect"
+const Yields = "member does not serve reason=OTHER_CLUSTER"
 
 func (s *Set) TakesWrites(i int) bool {
 	client, err := launcher.Connect(s.Pods[i].Endpoint())

@@ -17,6 +17,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/etcd/v3election.pb.h"
 #include "proto/etcd/v3lock.pb.h"
+#include "proto/inspect.pb.h"
 #include "proto/limits.pb.h"
 #include "proto/policy.pb.h"
 #include "proto/sign_on.pb.h"
@@ -33,9 +34,9 @@ inline Methods ListMethods() {
         v3lockpb::LockRequest::descriptor()->file(),
         v3electionpb::LeaderRequest::descriptor()->file(),
         datum::limits::Limit::descriptor()->file(), datum::config::Change::descriptor()->file(),
-        datum::policy::Policy::descriptor()->file(),
-        datum::signon::CodeGrant::descriptor()->file(),
+        datum::policy::Policy::descriptor()->file(), datum::signon::CodeGrant::descriptor()->file(),
         datum::format::MemberBuild::descriptor()->file(),
+        datum::inspect::Advice::descriptor()->file(),
         datum::archive::StatusRequest::descriptor()->file(),
         datum::applications::Application::descriptor()->file(),
         datum::console::Source::descriptor()->file()}) {

@@ -13,6 +13,7 @@
 #include "server/api/backup_service.h"
 #include "server/api/cluster_service.h"
 #include "server/api/election_service.h"
+#include "server/api/inspect_method.h"
 #include "server/api/kv_service.h"
 #include "server/api/lease_service.h"
 #include "server/api/lock_service.h"
@@ -92,8 +93,9 @@ class GuardedMember {
       return std::make_unique<EmptySnapshot>();
     });
     // The real ones ask other members. Only the guard in front of them is tested here.
-    for (const Method& method : {kWatchersMethod, kClusterMethod, kHealthMethod,
-                                 kApplicationsMethod, kProgressMethod, kOutcomeMethod}) {
+    for (const Method& method :
+         {kWatchersMethod, kClusterMethod, kHealthMethod, kApplicationsMethod, kProgressMethod,
+          kOutcomeMethod, kInspectMethod}) {
       registry.AddUnary(method, [](const rpc::Call&, const std::string&,
                                    const rpc::UnaryDone& done) { done(absl::OkStatus(), ""); });
     }

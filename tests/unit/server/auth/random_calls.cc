@@ -138,6 +138,7 @@ bool RandomClients::SendOther(const Client& client) {
       {"/datum.applications.Applications/List", Field("key", key), user},
       {"/datum.format.ClusterFormat/Status", "", user},
       {"/datum.format.ClusterFormat/Upgrade", "", admin},
+      {"/datum.inspect.Inspection/Inspect", "", admin},
       {"/datum.archive.Archive/Status", "", user},
       {"/datum.archive.Archive/BackUp", "", admin},
       {"/datum.archive.Archive/HandOver", "", admin},

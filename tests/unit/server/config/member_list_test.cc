@@ -19,14 +19,11 @@ TEST(MemberListTest, AStarStaysWithinOneLabel) {
   }
 }
 
-TEST(MemberListTest, ARestoreOfSeveralMembersNeedsPatternsForAll) {
+TEST(MemberListTest, ARestoreOfSeveralMembersNeedsNoPatterns) {
   Config config;
   config.restore = {.id = "a", .from = "members"};
   EXPECT_TRUE(config.Validate().ok());
   config.initial_cluster = "a=http://a:1,b=http://b:1";
-  config.auto_members = {"http://a:1"};
-  EXPECT_FALSE(config.Validate().ok());
-  config.auto_members = {"http://*:1"};
   EXPECT_TRUE(config.Validate().ok());
   config.restore.id = "../a";
   EXPECT_FALSE(config.Validate().ok());

@@ -73,8 +73,6 @@ TEST(IntroductionTest, AClusterIsFoundedOnTheAddressesOfAnother) {
   old.add_members()->set_id(77);
   EXPECT_EQ(DecideStart(true, kInitial, {old, old}).kind, StartKind::kWait);
   EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), old}).kind, StartKind::kFound);
-  const std::string help = WhatHelps({{2, Seen::kStranger}, {3, Seen::kStranger}}, false, false);
-  EXPECT_NE(help.find("with their token"), std::string::npos) << help;
   old.add_members()->set_id(3);
   EXPECT_EQ(DecideStart(true, kInitial, {Founding(2), old}).kind, StartKind::kWait)
       << "the old cluster lists member 3, so it is the same cluster";
@@ -99,48 +97,6 @@ TEST(IntroductionTest, AFounderFoundsOnlyWithTheSameDirectories) {
   IntroduceResponse refused = Founding(2);
   refused.set_outcome(IntroduceResponse::REFUSED);
   EXPECT_EQ(DecideStart(true, kInitial, {refused}).kind, StartKind::kWait);
-}
-
-TEST(IntroductionTest, ClassifiesTheOtherMembers) {
-  IntroduceResponse answer = Founding(2);
-  EXPECT_EQ(SeenAs(answer), Seen::kLives)
-      << "it has founded a cluster, and waits for its first entry";
-  answer.set_outcome(IntroduceResponse::REFUSED);
-  EXPECT_EQ(SeenAs(answer), Seen::kLives) << "this refusal is not from a leader";
-  answer.set_waits(true);
-  EXPECT_EQ(SeenAs(answer), Seen::kWaits);
-  answer.set_cluster_id(0);
-  EXPECT_EQ(SeenAs(answer), Seen::kJoins);
-  EXPECT_EQ(SeenAs(Living(IntroduceResponse::UNDECIDED)), Seen::kLives);
-  EXPECT_EQ(SeenAs(Living(IntroduceResponse::REFUSED)), Seen::kRefuses);
-}
-
-TEST(IntroductionTest, TheHelpDependsOnTheOtherMembers) {
-  const auto says = [](const std::string& help, const std::string& part) {
-    return help.find(part) != std::string::npos;
-  };
-  const std::string start = "start the members that are down";
-  const std::string lost = "docs/operations/emergencies.md";
-  const std::string found = "--initial-cluster-state=new";
-  EXPECT_EQ(WhatHelps({{2, Seen::kLives}, {3, Seen::kDown}}, false, false), start);
-  EXPECT_EQ(WhatHelps({{2, Seen::kDown}, {3, Seen::kDown}}, false, false), start);
-  EXPECT_EQ(WhatHelps({{2, Seen::kLives}, {3, Seen::kLives}}, false, false), "")
-      << "these two members can elect a leader";
-  EXPECT_EQ(WhatHelps({{2, Seen::kRefuses}, {3, Seen::kDown}}, false, false), start);
-
-  const std::string two_wiped = WhatHelps({{2, Seen::kLives}, {3, Seen::kWaits}}, false, false);
-  EXPECT_TRUE(says(two_wiped, lost)) << two_wiped;
-  EXPECT_FALSE(says(two_wiped, start)) << two_wiped;
-  const std::string silent = WhatHelps({{2, Seen::kDown}, {3, Seen::kWaits}}, false, true);
-  EXPECT_TRUE(says(silent, lost) && says(silent, "a new --initial-cluster-token")) << silent;
-  EXPECT_FALSE(says(WhatHelps({{2, Seen::kRefuses}, {3, Seen::kWaits}}, false, false), lost))
-      << "the refusal shows that there is a leader";
-
-  const std::string all_join = WhatHelps({{2, Seen::kJoins}, {3, Seen::kJoins}}, true, false);
-  EXPECT_TRUE(says(all_join, found)) << all_join;
-  EXPECT_FALSE(says(all_join, start) || says(all_join, lost)) << all_join;
-  EXPECT_TRUE(says(WhatHelps({{2, Seen::kJoins}, {3, Seen::kDown}}, false, false), found));
-  EXPECT_FALSE(says(WhatHelps({{2, Seen::kLives}, {3, Seen::kJoins}}, true, false), found));
 }
 
 class LeaderTest : public testing::Test {
@@ -248,10 +204,7 @@ TEST_F(LeaderTest, AWipedLearnerStaysALearner) {
 TEST_F(LeaderTest, AMemberIsNotReplacedWhileItRunsOrWithoutAQuorumOrTheFlag) {
   view_.replaces = false;
   EXPECT_EQ(Decide().kind, LeaderKind::kRefuse);
-  EXPECT_NE(Decide().why.find("etcdctl member remove 3 && etcdctl member add c "
-                              "--peer-urls=http://h:3"),
-            std::string::npos)
-      << Decide().why;
+  EXPECT_TRUE(Decide().why.ends_with(kReplacementIsOff));
   view_.replaces = true;
   down_ = {2, 3};
   EXPECT_EQ(Decide().kind, LeaderKind::kRefuse);
@@ -259,22 +212,21 @@ TEST_F(LeaderTest, AMemberIsNotReplacedWhileItRunsOrWithoutAQuorumOrTheFlag) {
   EXPECT_EQ(Decide().kind, LeaderKind::kRefuse) << "the old member is still connected";
 }
 
-TEST_F(LeaderTest, WithoutALeaderTheAnswerHasTheCommandForLater) {
-  const std::string help = HelpWithoutLeader(view_.membership, request_);
-  EXPECT_NE(help.find("etcdctl member remove 3 && etcdctl member add c --peer-urls=http://h:3"),
-            std::string::npos)
-      << help;
-  EXPECT_NE(help.find("docs/operations/emergencies.md"), std::string::npos) << help;
-  request_.clear_peer_urls();
-  EXPECT_EQ(HelpWithoutLeader(view_.membership, request_), "");
-}
-
-TEST_F(LeaderTest, AnUnknownMemberGetsTheCommandToJoin) {
+TEST_F(LeaderTest, AnUnknownMemberIsAddedOnlyAsAListedPartyOfTheRestore) {
   request_.set_name("d");
   EXPECT_EQ(Decide().kind, LeaderKind::kRefuse) << "the URL belongs to a member with another name";
   request_.clear_peer_urls();
   request_.add_peer_urls("http://h:4");
-  EXPECT_NE(Decide().why.find("etcdctl member add d --peer-urls=http://h:4"), std::string::npos);
+  request_.set_joins_as(IntroduceRequest::VOTER);
+  view_.listed = {{"d", {"http://h:4"}}};
+  EXPECT_EQ(Decide().kind, LeaderKind::kRefuse) << "there was no restore";
+  view_.restore_id = "second";
+  request_.set_consented_to("first");
+  EXPECT_EQ(Decide().kind, LeaderKind::kRefuse);
+  request_.set_consented_to("second");
+  EXPECT_EQ(Decide().kind, LeaderKind::kAdd);
+  view_.listed = {{"d", {"http://h:5"}}};
+  EXPECT_EQ(Decide().kind, LeaderKind::kRefuse);
 }
 
 TEST_F(LeaderTest, TheFlagsOfAnotherClusterAreRefused) {

@@ -92,6 +92,7 @@ TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
                                     ".Watch/",
                                     ".Limits/",
                                     ".ClusterFormat/",
+                                    ".Inspection/",
                                     ".Archive/",
                                     ".Applications/",
                                     ".Console/",

@@ -27,6 +27,7 @@ class RulesTest : public testing::Test {
     facts.directory.identity.set_member_name("a");
     facts.directory.notes.mutable_roster()->set_cluster_id(0xc);
     facts.answers.emplace();
+    facts.contents.emplace();
     return facts;
   }
 
@@ -70,7 +71,7 @@ TEST_F(RulesTest, TheFolderOfEtcdDecidesAsItsTableSays) {
       EXPECT_EQ(Decide(facts).action, facts.directory.has_data ? row.with_data : row.without)
           << &row - rows;
       facts.directory.has_unfinished_import = true;
-      EXPECT_THAT(Decide(facts).why, testing::HasSubstr("was interrupted. Run it again"));
+      EXPECT_THAT(Decide(facts).why, testing::HasSubstr("was interrupted"));
     }
   }
 }
@@ -176,10 +177,12 @@ TEST_F(RulesTest, ARestoreOfAnOlderDirectoryAsksItsUnlistedMembers) {
   EXPECT_EQ(Decide(facts).plan.known.highest_revision(), 50);
 }
 
-TEST_F(RulesTest, TheDirectoryOfAnotherMemberIsRefused) {
-  flags_.name = "another";
+TEST_F(RulesTest, AMemberMayGetANewNameButNotThatOfAnother) {
+  flags_.name = "b";
   EXPECT_THAT(Decide(WithMember()).why,
-              testing::EndsWith(" is that of member a (a) of cluster c, but --name is another"));
+              testing::EndsWith(" is that of member a (a) of cluster c, but --name is b"));
+  flags_.name = "new";
+  EXPECT_EQ(Decide(WithMember()).identity.member_name(), "new");
 }
 
 TEST_F(RulesTest, ACallerWithAListedNameAtAnotherAddressIsNotJoined) {

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "client/ctl/operations/inspect_members.h"
+
+#include <algorithm>
+#include <iostream>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "base/http_client/client.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "client/ctl/json.h"
+#include "client/ctl/table.h"
+#include "server/archive/layout/sealed.h"
+
+namespace client {
+namespace {
+
+using datum::inspect::Advice;
+using datum::inspect::InspectResponse;
+using datum::inspect::Member;
+
+http_client::Request RequestTo(absl::string_view endpoint, const Options& options) {
+  http_client::Request request = {.certificate_file = options.tls.certificate_file,
+                                  .key_file = options.tls.key_file,
+                                  .accepts_any_server = options.tls.skip_verify,
+                                  .may_use_proxy = false,
+                                  .patience = absl::ToChronoNanoseconds(options.dial_timeout)};
+  bool has_tls = absl::ConsumePrefix(&endpoint, "unixs:");
+  if (has_tls || absl::ConsumePrefix(&endpoint, "unix:")) {
+    request.unix_socket =
+        std::string(absl::StripPrefix(std::exchange(endpoint, "localhost"), "//"));
+  } else {
+    has_tls = absl::ConsumePrefix(&endpoint, "https://") ||
+              (!absl::ConsumePrefix(&endpoint, "http://") && options.tls.given());
+  }
+  request.url = absl::StrCat(has_tls ? "https://" : "http://", absl::StripSuffix(endpoint, "/"),
+                             "/datum/waiting");
+  return request;
+}
+
+// A member that waits speaks only plain HTTP (server/inspect_port.h).
+absl::StatusOr<InspectResponse> Ask(const Command& command, const std::string& endpoint) {
+  const Options& options = command.arguments.options;
+  http_client::Client http(options.tls.ca_file);
+  http_client::Request request = RequestTo(endpoint, options);
+  absl::StatusOr<http_client::Response> response = http.Send(request);
+  if (response.ok() && response->status == 401 && !options.username.empty()) {
+    request.headers = {"Authorization: Basic " +
+                       absl::Base64Escape(options.username + ":" + options.password)};
+    response = http.Send(request);
+  }
+  if (response.ok() && response->body.starts_with("datum: ") && !response->ok())
+    return absl::PermissionDeniedError(base::Printable(response->body));
+  if (InspectResponse report;
+      response.ok() && response->ok() && report.ParseFromString(response->body))
+    return report;
+  absl::StatusOr<InspectResponse> report = command.client->Inspect(endpoint);
+  if (!absl::IsUnimplemented(report.status())) return report;
+  return absl::UnimplementedError("it runs etcd, or Datum before 0.5; name the data directories");
+}
+
+size_t CountAnswers(const InspectResponse& report) {
+  return std::ranges::count(report.members(), "", &Member::error);
+}
+
+void PrintMembers(const InspectResponse& report) {
+  Rows rows;
+  for (const Member& member : report.members()) {
+    const int64_t revision = member.contents().revision();
+    const int64_t time_ms = member.contents().last_write_ms();
+    rows.push_back({member.name(), member.peer_url(), member.state(), member.history(),
+                    revision == 0 ? "" : absl::StrCat(revision),
+                    time_ms == 0 ? "" : server::archive::TimeText(time_ms)});
+  }
+  PrintTable({"MEMBER", "PEER URL", "STATE", "HISTORY", "REVISION", "LAST WRITE"}, rows,
+             &std::cout);
+  for (const Member& member : report.members()) {
+    if (!member.error().empty())
+      std::cout << base::Printable(absl::StrCat(member.name(), " is silent: ", member.error()))
+                << "\n";
+  }
+}
+
+void PrintAdvice(const Advice& advice) {
+  std::cout << "\n"
+            << base::Printable(absl::StrJoin(advice.members(), ", ") + ": " + advice.cause())
+            << ".\n";
+  int number = 0;
+  for (const datum::inspect::Way& way : advice.ways()) {
+    std::cout << "\n"
+              << (advice.ways_size() > 1 ? absl::StrCat("(", ++number, ") ") : "")
+              << base::Printable(way.condition()) << ":\n";
+    for (const datum::inspect::Step& step : way.steps())
+      std::cout << "    " << base::Printable(step.text()) << "\n";
+    std::cout << "    Cost: " << base::Printable(way.cost()) << ".\n";
+  }
+}
+
+}  // namespace
+
+Exit InspectMembers(Command* command) {
+  // During a partition, members see different parts of the cluster.
+  std::optional<InspectResponse> best;
+  for (const std::string& endpoint : command->client->endpoints()) {
+    absl::StatusOr<InspectResponse> report = Ask(*command, endpoint);
+    if (!report.ok()) {
+      std::cerr << "Warning: "
+                << base::Printable(absl::StrCat(endpoint, ": ", report.status().message())) << "\n";
+    } else if (!best || CountAnswers(*report) > CountAnswers(*best)) {
+      best = *std::move(report);
+    }
+  }
+  if (!best) {
+    return absl::UnavailableError(
+        "no member has answered. Name others in --endpoints. For a member that does not run, name "
+        "its data directory");
+  }
+  const bool serves = std::ranges::count(best->members(), "serves", &Member::state) > 0;
+  if (command->arguments.format == OutputFormat::kJson) {
+    std::cout << GoJson(*best) << "\n";
+    return kDone;
+  }
+  PrintMembers(*best);
+  for (const Advice& advice : best->advice()) PrintAdvice(advice);
+  if (best->advice().empty())
+    std::cout << (serves ? "The cluster serves.\n"
+                         : "No member serves yet. Ask again in a few seconds.\n");
+  return kDone;
+}
+
+}  // namespace client

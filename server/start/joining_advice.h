@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// joining_advice.h: the messages of a member without data that can neither found nor join a
+// cluster. These are pure functions.
+
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "server/start/decision.h"
+#include "server/start/facts.h"
+
+namespace server::start {
+
+struct JoiningView {
+  struct Answer {
+    const ListedMembers::Answered* answered = nullptr;
+    // Of a cluster with another token.
+    bool is_stranger = false;
+  };
+
+  bool must_join = false;
+  bool needs_all = false;
+  // The one that follows from the flags.
+  uint64_t cluster_id = 0;
+  // The traces of earlier data. Empty if there are none.
+  std::string found;
+  std::vector<Answer> answers;
+};
+
+Decision WaitingToJoin(const Facts& facts, const JoiningView& view);
+Decision RefusingToJoinNobody(const Facts& facts);
+
+}  // namespace server::start
