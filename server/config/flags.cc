@@ -2,6 +2,7 @@
 
 #include "server/config/flags.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -147,11 +148,13 @@ absl::StatusOr<CommandLine> ParseFileAt(const std::string& path,
 }
 
 // A forgotten variable may keep a server from starting, but must not change its data.
-bool AsksForMode(const Setting& setting) {
+bool AsksForMode(const Setting& setting, bool restores) {
   const std::string& name = setting.flag->name;
-  if (name == "dry-run" || name == "remove-unlisted-members") return true;
+  if (name == "dry-run") return true;
   return setting.shown_name.starts_with("--") &&
-         (name == "force-new-cluster" || name.starts_with("restore-"));
+         (name == "force-new-cluster" || name == "remove-unlisted-members" ||
+          name.starts_with("restore-") ||
+          (restores && (name == "initial-cluster" || name == "initial-cluster-token")));
 }
 
 // As in etcd, only the file has the settings.
@@ -159,8 +162,9 @@ absl::StatusOr<CommandLine> ParseFileInstead(const std::string& path,
                                              const std::vector<Setting>& others) {
   std::vector<Setting> modes;
   std::vector<std::string> ignored;
+  const bool restores = std::ranges::count(others, "--restore-id", &Setting::shown_name) > 0;
   for (const Setting& setting : others) {
-    if (AsksForMode(setting)) {
+    if (AsksForMode(setting, restores)) {
       modes.push_back(setting);
     } else if (setting.flag->name != "config-file") {
       ignored.push_back(setting.shown_name);

@@ -83,15 +83,16 @@ std::string ListFlagOf(const std::vector<Place>& places) {
   return "--initial-cluster=" + absl::StrJoin(entries, ",");
 }
 
-// The start that follows moves the data to a folder set-aside-NUMBER. That also works on a mount
-// point, and needs no stop.
+// Without member/, the next start moves the data to a folder set-aside-NUMBER. That also works on a
+// mount point, and needs no stop.
 std::vector<Step> SettingAside(const Card& card) {
   const Words host = {card.place().name()};
-  if (card.has_member_mark())
-    return {StepOf(host, Step::RUN, {"rm", "-rf", card.data_dir() + "/member"})};
-  const std::string aside =
-      absl::StrCat(card.data_dir(), ".old-", base::Hex(card.process() >> 48U));
-  return {StepOf(host, Step::STOP), StepOf(host, Step::RUN, {"mv", card.data_dir(), aside})};
+  const std::string moved = card.data_dir() + (card.has_member_mark() ? "/member" : "");
+  const Step move =
+      StepOf(host, Step::RUN,
+             {"mv", moved, absl::StrCat(moved, ".old-", base::Hex(card.process() >> 48U))});
+  if (card.has_member_mark()) return {move};
+  return {StepOf(host, Step::STOP), move};
 }
 
 }  // namespace
@@ -156,7 +157,7 @@ Words NamesOf(const Cards& cards) {
 std::string Listing(const Words& names) { return absl::StrJoin(names, ", "); }
 
 Contents ContentsOf(const Card& card) {
-  if (card.has_contents()) return card.contents();
+  if (card.contents().index() != 0) return card.contents();
   Contents contents;
   contents.set_revision(card.trail().index() != 0 ? card.trail().revision() : card.revision());
   contents.set_term(card.trail().term());
@@ -166,7 +167,7 @@ Contents ContentsOf(const Card& card) {
 
 bool HasData(const Card& card) {
   // A founder may never have got an entry.
-  return card.member_id() != 0 && (!card.has_contents() || card.contents().index() != 0);
+  return card.member_id() != 0 && (!card.has_contents() || ContentsOf(card).index() != 0);
 }
 
 std::string DataOf(const Card& card) {
@@ -252,6 +253,13 @@ Step Adviser::Helm(const std::string& id, const std::string& from) const {
                        " with `--reuse-values --set restore.id=", id, ",restore.from=", from, "`"));
 }
 
+void Adviser::AlignFlags(const std::string& token, Words* flags) const {
+  if (std::ranges::count(hosts_, self_.token_hash(), &Card::token_hash) < std::ssize(hosts_))
+    flags->push_back("--initial-cluster-token=" + token);
+  if (std::ranges::any_of(hosts_, &Card::has_force_flag))
+    flags->emplace_back("--force-new-cluster=false");
+}
+
 Way Adviser::Restoring(std::string condition, const std::string& from, const std::string& loses,
                        const std::vector<Place>& more) const {
   if (hosts_.empty()) return {};
@@ -259,17 +267,17 @@ Way Adviser::Restoring(std::string condition, const std::string& from, const std
   uint64_t random = 0;
   for (const Card* host : hosts_) random += host->process();
   const std::string id = absl::StrCat("r", absl::Hex(random >> 40U, absl::kZeroPad6));
-  const auto any = [&](const auto& holds) { return std::ranges::any_of(hosts_, holds); };
   const std::string list = ListFlag(more);
   Words flags = {"--restore-id=" + id, "--restore-from=" + from};
-  if (any([&](const Card* host) {
+  if (std::ranges::any_of(hosts_, [&](const Card* host) {
         return ListFlagOf({host->listed().begin(), host->listed().end()}) != list;
       }))
     flags.push_back(list);
-  if (any([&](const Card* host) { return host->token_hash() != self_.token_hash(); }))
-    flags.push_back("--initial-cluster-token=" + id);
-  if (any([](const Card* host) { return host->has_force_flag(); }))
-    flags.emplace_back("--force-new-cluster=false");
+  AlignFlags(id, &flags);
+  const bool is_encrypted = !facts_.flags.backup.recipients_file.empty() &&
+                            (from == "archive" || from == "backups" || from == "FILE");
+  if (is_encrypted && facts_.flags.restore.identity_file.empty())
+    flags.emplace_back("--restore-identity-file=SECRET_KEY_FILE");
   if (!facts_.flags.restore.to.empty() && from != facts_.flags.restore.from)
     flags.emplace_back("--restore-to=");
   Words names = NamesOf(hosts_);
@@ -341,11 +349,7 @@ Way Adviser::Ordering(const Words& members) const {
     flags.push_back("--restore-identity-file=" + restore.identity_file);
   if (restore.bump_revision != RestoreConfig().bump_revision)
     flags.push_back(absl::StrCat("--restore-bump-revision=", restore.bump_revision));
-  const auto any = [&](const auto& holds) { return std::ranges::any_of(hosts_, holds); };
-  if (any([&](const Card* host) { return host->token_hash() != self_.token_hash(); }))
-    flags.push_back("--initial-cluster-token=" + config.initial_cluster_token);
-  if (any([](const Card* host) { return host->has_force_flag(); }))
-    flags.emplace_back("--force-new-cluster=false");
+  AlignFlags(config.initial_cluster_token, &flags);
   return WayOf(absl::StrCat("If ", Listing(members), " can run, with or without data"),
                {config.helm_release.empty() ? StepOf(members, Step::START, flags)
                                             : ByHand({}, "wait until Helm has restarted all pods")},
@@ -405,18 +409,26 @@ Way Adviser::Rejoining(std::string condition, const Cards& members, const Card* 
   std::vector<Step> steps;
   Cards sorted = members;
   std::ranges::sort(sorted, {}, [](const Card* card) { return card->place().name(); });
+  // The image has no shell.
+  const bool is_pod = !facts_.flags.helm_release.empty();
   for (const Card* member : sorted) {
+    const std::string& name = member->place().name();
+    if (is_pod) {
+      steps.push_back(ByHand({}, absl::StrCat("run `kubectl delete --wait=false pvc/data-", name,
+                                              " pod/", name, "`")));
+      continue;
+    }
     std::ranges::move(SettingAside(*member), std::back_inserter(steps));
     if (cluster != nullptr) {
       std::ranges::move(Adding(*member, *cluster, /*is_refused=*/false), std::back_inserter(steps));
     } else {
-      steps.push_back(
-          StepOf({member->place().name()}, Step::START, {"--initial-cluster-state=existing"}));
+      steps.push_back(StepOf({name}, Step::START, {"--initial-cluster-state=existing"}));
     }
   }
   return WayOf(std::move(condition), steps,
                absl::StrCat("any writes that only ", Listing(NamesOf(members)),
-                            " had. The old files are set aside, not deleted"));
+                            is_pod ? " had. To keep those, take a snapshot of the volumes first"
+                                   : " had. The old files are set aside, not deleted"));
 }
 
 }  // namespace server::start

@@ -87,6 +87,8 @@ class Adviser {
 
  private:
   Step Helm(const std::string& id, const std::string& from) const;
+  // A restore needs one token on all hosts, and no --force-new-cluster.
+  void AlignFlags(const std::string& token, Words* flags) const;
 
   const Facts& facts_;
   const Card self_;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/canary.h"
 #include "server/start/roster.h"
 
 namespace server::start {
@@ -50,7 +49,8 @@ Moves MovesIn(const Card& self, const Side& own) {
     const Card& card = answer->card();
     if (IsRegisteredIn(roster, card)) registered.insert(card.member_id());
     if (card.stage() != Card::RUNS || !HasMoved(roster, card)) continue;
-    if (!Lists(card, self.place()) && !base::Planted("copy-counts-as-moved")) continue;
+    // A copy lists other peers.
+    if (!Lists(card, self.place())) continue;
     moves[card.member_id()] = ListedUrls(
         card, [&](const Place& one) { return IsAt(one.name(), one.peer_urls(), card.place()); });
   }

@@ -12,6 +12,7 @@
 #include "server/start/joining_rules.h"
 #include "server/start/member_rules.h"
 #include "server/start/restore_rules.h"
+#include "server/start/roster.h"
 
 namespace server::start {
 namespace {
@@ -90,7 +91,7 @@ Decision RefusingMixedFiles(const Facts& facts) {
   const Adviser adviser(facts);
   const Words trust = {"touch", facts.directory.trust_file};
   std::vector<Way> ways = {adviser.Rejoining("If other members serve", {&adviser.self()}, nullptr)};
-  if (facts.listed.size() < 2) ways = adviser.RestoringBackups();
+  if (facts.listed.size() < 2 && CountVoters(facts.roster()) < 2) ways = adviser.RestoringBackups();
   ways.push_back(Running(facts, "If you know that the files belong together", trust,
                          "wrong data if they do not"));
   return Refusal(Reason::MIXED_FILES, std::string(facts.directory.one_owner.message()), ways);

@@ -22,12 +22,12 @@ DEFINE_string(canary, "",
 namespace server::start::simulation {
 namespace {
 
-// All but the last were faults of release 0.3.
+// Each was a fault of release 0.3.
 constexpr const char* kCanaries[] = {
-    "any-restore-evicts",     "consent-forgotten",           "room-not-checked",
-    "typo-passes-rollout",    "histories-by-cluster-id",     "force-flag-stays-armed",
-    "old-flags-undo-runbook", "first-member-founds-again",   "rivals-both-serve",
-    "bump-from-the-source",   "restored-alone-takes-writes", "copy-counts-as-moved"};
+    "any-restore-evicts",     "consent-forgotten",          "room-not-checked",
+    "typo-passes-rollout",    "histories-by-cluster-id",    "force-flag-stays-armed",
+    "old-flags-undo-runbook", "first-member-founds-again",  "rivals-both-serve",
+    "bump-from-the-source",   "restored-alone-takes-writes"};
 
 using Counts = std::map<std::string, uint64_t>;
 

@@ -74,11 +74,11 @@ func (s *site) named(names string, speaker *host) (hosts []*host) {
 	return hosts
 }
 
-// follow does each step as it is printed. Only FILE and URL stand for something.
+// follow does each step as it is printed. Only words in capitals stand for something.
 func (s *site) follow(steps []string, speaker *host) {
 	s.Helper()
 	for _, text := range steps {
-		text = strings.NewReplacer("=FILE", "="+s.path("backup.db"), "=URL", "=file://"+s.path("archive")).Replace(text)
+		text = strings.NewReplacer("=SECRET_KEY_FILE", "=key", "=FILE", "="+s.path("backup.db"), "=URL", "=file://"+s.path("archive")).Replace(text)
 		step := stepPattern.FindStringSubmatch(text)
 		if step == nil {
 			continue

@@ -113,6 +113,7 @@ func TestADryRunBesideAConfigurationFileChangesNothingAndEndsAsTheStartWould(t *
 	dryRun(``, "would open", false)
 	dryRun(`--force-new-cluster`, "would force", false)
 	dryRun(`--restore-id=first --restore-from=$PWD/backup.db`, "would restore", false)
+	dryRun(`--restore-id=first --restore-from=$PWD/backup.db --initial-cluster=other=$PEER`, "--initial-cluster", true)
 	s.run(`printf 'damaged!%.0s' 1 2 3 4 | dd of=$DATA/log/0000000000000001.log bs=1 seek=2600 conv=notrunc`, h)
 	dryRun(``, "the log is damaged: raft log: "+h.data(), true)
 	s.run(`rm -r $DATA/member; `+restore+`--data-dir $DATA`, h)

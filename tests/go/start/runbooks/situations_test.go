@@ -221,10 +221,11 @@ var situations = []situation{
 	}, []way{{"To go on with the data of n1", nil}}, false},
 	{"NO_QUORUM", "all disks are lost", func(t *testing.T) (*site, *host) {
 		s := newSite(t, datum(), 1)
-		s.set("--backup-dir="+s.path("backups"), "--archive-url=file://"+s.path("archive"))
+		s.run(`age-keygen -o key; age-keygen -y -o public key`, s.hosts...)
+		s.set("--backup-dir="+s.path("backups"), "--archive-url=file://"+s.path("archive"), "--backup-recipients-file=public")
 		s.start(s.hosts...)
 		s.write(20)
-		s.run(`until datumctl archive verify file://$PWD/archive; do sleep 0.1; done`, s.hosts...)
+		s.run(`until datumctl archive verify --identity-file=key file://$PWD/archive; do sleep 0.1; done`, s.hosts...)
 		s.stop(s.hosts...)
 		s.run(`rm -rf backups`, s.hosts...)
 		s.start(s.hosts...)
