@@ -334,7 +334,9 @@ std::vector<Way> Adviser::Recovering() const {
                            [&](const Card* one) { return AreOneCluster(*one, *newest); }))
     return {Keeping(*newest, "the writes of the other cluster")};
   return {Restoring(
-      "To go on with the data of " + Listing(NamesOf(survivors)), "members",
+      absl::StrCat("To go on with the data of ", Listing(NamesOf(survivors)),
+                   silent_.empty() ? "" : ", but only if " + Listing(silent_) + " will not return"),
+      "members",
       gone.empty() ? ""
                    : absl::StrCat("any writes ", after, " that only ", Listing(gone), " had"))};
 }

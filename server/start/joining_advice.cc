@@ -129,7 +129,8 @@ class JoiningAdvice {
           {adviser_.StartingSilent(),
            hosts.empty() ? Way()
                          : WayOf("To found a new, empty cluster",
-                                 {StepOf(hosts, Step::START, {"--initial-cluster-state=new"})})});
+                                 {StepOf(hosts, Step::START, {"--initial-cluster-state=new"})},
+                                 "the data of silent members is not used")});
     }
     Words differing;
     for (const IntroduceResponse* one : answers_) {

@@ -46,7 +46,15 @@ Way Keeping(const Adviser& adviser, const Cluster& kept, const std::vector<Clust
       (CountVoters(newest.roster()) > 1 || std::ranges::all_of(others, &Card::is_reader)))
     return adviser.Rejoining("To keep the data of " + Listing(NamesOf(kept.members)), others,
                              &newest);
-  return adviser.Keeping(newest, "the writes that only " + Listing(NamesOf(others)) + " had");
+  Way way = adviser.Keeping(newest, "the writes that only " + Listing(NamesOf(others)) + " had");
+  // The latest write may be the only one of a member that has lost its directory.
+  if (newest.roster().ancestry().origin() == store::Ancestry::FOUNDED && HasData(newest) &&
+      newest.roster().members_size() == 1 && !AreOneCluster(newest, *others.front())) {
+    absl::StrAppend(way.mutable_condition(),
+                    ", although it began alone with an empty store, and so lose ALL keys of ",
+                    Listing(NamesOf(others)));
+  }
+  return way;
 }
 
 Decision Choosing(const Adviser& adviser, const std::vector<Cluster>& clusters,
@@ -73,12 +81,13 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const Side& own) {
     return IsRegisteredIn(roster, *card) || card->stage() != Card::RUNS ||
            std::ranges::count(adviser.hosts(), card->process(), &Card::process) == 0;
   });
-  if (moved.empty() || CountVoters(roster) < 2) return std::nullopt;
+  if (moved.empty()) return std::nullopt;
   std::ranges::sort(moved, {}, [](const Card* card) { return card->place().name(); });
   const std::string cause =
       absl::StrCat("the cluster has registered other peer URLs for ", Listing(NamesOf(moved)));
   const auto serves = std::ranges::find_if(adviser.hosts(), [&](const Card* card) {
-    return card->has_leader() && (IsRegisteredIn(roster, *card) || moved.size() > 1);
+    return card->has_leader() &&
+           (IsRegisteredIn(roster, *card) || moved.size() > 1 || CountVoters(roster) < 2);
   });
   if (serves != adviser.hosts().end()) {
     const auto registered = std::ranges::find_if(adviser.hosts(), [&](const Card* card) {
@@ -94,6 +103,12 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const Side& own) {
                    {WayOf("To register the new ones", steps)});
   }
   if (own.has_leader || adviser.hosts().size() <= CountVoters(roster) / 2) return std::nullopt;
+  const auto has_new_list = [&](const Card* host) {
+    return static_cast<size_t>(host->listed_size()) >= CountVoters(roster) &&
+           std::ranges::all_of(adviser.hosts(),
+                               [&](const Card* one) { return Lists(*host, one->place()); });
+  };
+  if (std::ranges::all_of(adviser.hosts(), has_new_list)) return std::nullopt;
   std::vector<Place> silent;
   for (const RosterMember& member : roster.members()) {
     if (std::ranges::count(adviser.silent(), member.name()) > 0)
@@ -194,6 +209,12 @@ std::optional<Decision> AdviseRunning(const Facts& facts) {
   if (sides.own.has_leader || adviser.self().is_fenced()) return std::nullopt;
   std::vector<Way> ways = adviser.Recovering();
   ways.insert(ways.begin(), adviser.StartingSilent());
+  if (!IsRegisteredHere(adviser.self()) && !adviser.silent().empty()) {
+    ways.insert(
+        ways.begin(),
+        WayOf("If " + Listing(adviser.silent()) + " have new addresses too",
+              {ByHand({}, "restart all members with an `--initial-cluster` that has them")}));
+  }
   Words data;
   for (const Card* host : adviser.hosts()) data.push_back(DataOf(*host));
   if (!adviser.silent().empty())

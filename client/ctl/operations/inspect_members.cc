@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
-#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -83,7 +83,9 @@ void PrintMembers(const InspectResponse& report) {
              &std::cout);
   for (const Member& member : report.members()) {
     if (!member.error().empty())
-      std::cout << base::Printable(absl::StrCat(member.name(), " is silent: ", member.error()))
+      std::cout << base::Printable(
+                       absl::StrCat(member.name().empty() ? member.peer_url() : member.name(),
+                                    " is silent: ", member.error()))
                 << "\n";
   }
 }
@@ -103,31 +105,60 @@ void PrintAdvice(const Advice& advice) {
   }
 }
 
+// Prints the members that `best` has not heard, and returns true if there are any.
+bool PrintOtherParts(const InspectResponse& best, const std::vector<InspectResponse>& all) {
+  std::set<std::string> places;
+  const auto adds_places = [&](const InspectResponse& report) {
+    const size_t known = places.size();
+    for (const Member& member : report.members()) {
+      if (member.error().empty()) places.insert(member.name() + "=" + member.peer_url());
+    }
+    return places.size() > known;
+  };
+  adds_places(best);
+  bool is_split = false;
+  for (const InspectResponse& report : all) {
+    if (!adds_places(report)) continue;
+    is_split = true;
+    std::cout << "\n";
+    PrintMembers(report);
+  }
+  if (!is_split) return false;
+  std::cout
+      << "\nThese members run, but do not reach each other. Mend that first, because a restore "
+         "on each side\nwould make several clusters. If the hosts have new addresses:\n"
+         "    restart all members with `--initial-cluster="
+      << base::Printable(absl::StrJoin(places, ",")) << "`\n";
+  return true;
+}
+
 }  // namespace
 
 Exit InspectMembers(Command* command) {
   // During a partition, members see different parts of the cluster.
-  std::optional<InspectResponse> best;
+  std::vector<InspectResponse> reports;
   for (const std::string& endpoint : command->client->endpoints()) {
     absl::StatusOr<InspectResponse> report = Ask(*command, endpoint);
-    if (!report.ok()) {
+    if (report.ok()) {
+      reports.push_back(*std::move(report));
+    } else {
       std::cerr << "Warning: "
                 << base::Printable(absl::StrCat(endpoint, ": ", report.status().message())) << "\n";
-    } else if (!best || CountAnswers(*report) > CountAnswers(*best)) {
-      best = *std::move(report);
     }
   }
-  if (!best) {
+  if (reports.empty()) {
     return absl::UnavailableError(
-        "no member has answered. Name others in --endpoints. For a member that does not run, name "
-        "its data directory");
+        "no member has sent a report. Name others in --endpoints. For a member that does not run, "
+        "name its data directory");
   }
+  const auto best = std::ranges::max_element(reports, {}, CountAnswers);
   const bool serves = std::ranges::count(best->members(), "serves", &Member::state) > 0;
   if (command->arguments.format == OutputFormat::kJson) {
     std::cout << GoJson(*best) << "\n";
     return kDone;
   }
   PrintMembers(*best);
+  if (PrintOtherParts(*best, reports)) return kDone;
   for (const Advice& advice : best->advice()) PrintAdvice(advice);
   if (best->advice().empty())
     std::cout << (serves ? "The cluster serves.\n"

@@ -70,7 +70,7 @@ func TestABadSourceChangesNothing(t *testing.T) {
 	s.Put("kept")
 	s.Order("a", "missing.db")
 	s.Restart(0, 1, 2)
-	s.Wait("a member that has the source.*No such file", 0, 1, 2)
+	s.Wait("no member has the source.*No such file", 0, 1, 2)
 	must.Succeed(t, os.WriteFile(filepath.Join(s.Home, "bad.db"), []byte("no backup"), 0o600))
 	s.Order("a", "bad.db")
 	s.Roll()

@@ -98,6 +98,8 @@ func TestARestoreFromMembersAsksForAVoterWhoseNameHasANewHost(t *testing.T) {
 	s.Save("old.db")
 	s.Put("later")
 	s.Lose(0, 1)
+	// The restored member would yield to a leader.
+	s.Said(2, "member has no leader")
 	// A restore by hand descends from the history of p2, but has not replaced it.
 	s.Ctl("snapshot", "restore", "old.db", "--name=p0", "--data-dir=p0.datum", s.List(),
 		"--initial-advertise-peer-urls="+s.Pods[0].PeerURL, "--initial-cluster-token="+s.Home)

@@ -21,7 +21,7 @@ func TestTwoMembersWithBackupsDoNotBeginAnew(t *testing.T) {
 		must.Succeed(t, os.Remove(file))
 	}
 	s.Start(1, 2)
-	s.Wait(`backups of earlier data.*--restore-from=members`, 1, 2)
+	s.Wait(`backups of earlier data.*If p0 can run.*--restore-from=backups`, 1, 2)
 }
 
 func TestTwoMembersWaitForTheSurvivorAndGoOnFromIt(t *testing.T) {
@@ -33,7 +33,7 @@ func TestTwoMembersWaitForTheSurvivorAndGoOnFromIt(t *testing.T) {
 	s.Start(0, 2)
 	s.Wait(`all members to run without data.*on p1: start the member`, 0, 2)
 	s.Start(1)
-	s.Wait(`may be the last copy.*--restore-from=members`, 0, 2)
+	s.Wait(`p1 has revision.*--restore-from=members`, 0, 2)
 	s.Restore("a", "members")
 	s.Has("last")
 }

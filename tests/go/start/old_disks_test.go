@@ -52,7 +52,7 @@ func TestOldVolumesYieldToTheClusterThatServes(t *testing.T) {
 	}
 	s.Stop(0)
 	s.Restart(1, 2)
-	s.Wait("does not answer now.*--restore-from=member:", 1, 2)
+	s.Wait("does not answer now.*--restore-from=members", 1, 2)
 	s.Restore("a", "member:p1")
 	s.Has("old")
 }

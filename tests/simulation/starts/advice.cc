@@ -74,9 +74,10 @@ class Reader {
   bool IsPossible(const Way& way) const {
     return std::ranges::none_of(way.steps(), [&](const Step& step) {
       const auto has = [&](const char* words) { return absl::StrContains(step.text(), words); };
-      // All hosts that are left run already.
+      // All hosts that are left run already, with the present list.
       const bool starts_silent =
-          step.kind() == Step::START && way.condition().ends_with(" can run");
+          (step.kind() == Step::START && way.condition().ends_with(" can run")) ||
+          way.condition().ends_with(" have new addresses too");
       return step.text() == "wait" || has("=FILE") || starts_silent ||
              (has("from=archive") && world_.archive.log == nullptr) ||
              (has("from=backups") &&

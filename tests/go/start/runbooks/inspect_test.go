@@ -52,6 +52,36 @@ func TestInspectShowsAllMembersAndItsFirstWayKeepsTheNewestData(t *testing.T) {
 	s.inspect(waits, "", `The cluster serves`)
 }
 
+func TestInspectFindsMembersThatHaveAllMovedAndKeptTheirList(t *testing.T) {
+	t.Parallel()
+	s := serving(t, datum(), 3)
+	moved(s, s.hosts...)
+	s.start(s.hosts...)
+	list := "--initial-cluster=" + listOf(s.hosts...)
+	if said := s.inspect(s.hosts[0], "--endpoints=$ENDPOINTS", regexp.QuoteMeta(list)); strings.Contains(said, "--restore-id") {
+		t.Errorf("a restore would split the cluster: %s", said)
+	}
+	s.set(list)
+	s.start(s.hosts...)
+	s.serves()
+}
+
+func TestInspectWarnsOfAMemberThatHasFoundedAnotherClusterAlone(t *testing.T) {
+	t.Parallel()
+	s := serving(t, datum(), 3)
+	s.stop(s.hosts...)
+	wiped := s.hosts[0]
+	s.lose(wiped)
+	wiped.set("--initial-cluster=" + listOf(wiped))
+	s.start(wiped)
+	s.write(1)
+	s.keys--
+	s.start(s.hosts[1:]...)
+	_, rest, _ := strings.Cut(s.inspect(s.hosts[1], "", `data of n1, although .* lose ALL keys of n2, n3:`), "\n(2) ")
+	s.follow(firstWay(rest), s.hosts[1])
+	s.serves()
+}
+
 func TestWithAuthenticationInspectIsForRoot(t *testing.T) {
 	t.Parallel()
 	s := serving(t, datum(), 3)

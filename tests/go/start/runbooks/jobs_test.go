@@ -129,7 +129,12 @@ var jobs = []job{
 		s.start(s.hosts...)
 	}},
 	{"etcd", "delete all data under running members", 3, func(s *site) {
-		s.run(`find $DATA -mindepth 1 -delete || true`, s.hosts...)
+		// A member that notices the loss in time fetches the state again, and then keeps that last copy.
+		for _, h := range s.hosts {
+			must.Succeed(s, h.Pause())
+		}
+		s.run(`find $DATA -mindepth 1 -delete`, s.hosts...)
+		s.kill(s.hosts...)
 		s.keys = 0
 		s.start(s.hosts...)
 	}},
@@ -203,7 +208,10 @@ var jobs = []job{
 		s.lose(s.hosts[:2]...)
 		s.start(s.hosts[:2]...)
 		for _, h := range s.hosts[:2] {
-			h.AwaitMatch(s, "waiting to join|ready to serve")
+			// etcd ends here.
+			must.Happen(s, h.name()+" meets the old member", func() bool {
+				return !h.Running() || strings.Contains(h.LogOfThisProcess(), "waiting to join")
+			})
 		}
 		s.lose(s.hosts[2])
 		s.keys = 0

@@ -4,6 +4,8 @@ package runbooks
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -254,6 +256,16 @@ var situations = []situation{
 		return s, s.hosts[0]
 	}, []way{{"To register", nil}}, true},
 
+	{"ADDRESSES_NOT_REGISTERED", "an only member", func(t *testing.T) (*site, *host) {
+		s := serving(t, datum(), 1)
+		moved(s, s.hosts...)
+		s.relist()
+		s.start(s.hosts...)
+		s.inspect(s.hosts[0], "", "member update")
+		s.Cleanup(func() { s.run(`datumctl --endpoints=$CLIENT member list | grep -F $PEER`, s.hosts...) })
+		return s, s.hosts[0]
+	}, []way{{"To register", nil}}, false},
+
 	{"FOUNDERS_ARE_SILENT", "", func(t *testing.T) (*site, *host) {
 		s := newSite(t, datum(), 3)
 		s.start(s.hosts[0])
@@ -367,7 +379,16 @@ var situations = []situation{
 		return s, s.hosts[0]
 	}, []way{{"To restore the same", nil}}, false},
 
-	{"RESTORE_RUNS", "", ordered("member:n1", everybody), []way{{"The restore goes on", nil}}, false},
+	{"RESTORE_RUNS", "", func(t *testing.T) (*site, *host) {
+		s, _ := ordered("member:n1", everybody)(t)
+		// Which member has to wait depends on the order of their steps.
+		waits := -1
+		must.Happen(t, "a member waits for the others", func() bool {
+			waits = slices.IndexFunc(s.hosts, func(h *host) bool { return strings.Contains(h.LogOfThisProcess(), "reason=RESTORE_RUNS") })
+			return waits >= 0
+		})
+		return s, s.hosts[waits]
+	}, []way{{"The restore goes on", nil}}, false},
 
 	{"CANCELLATION_NEEDS_MEMBER", "", func(t *testing.T) (*site, *host) {
 		s, _ := ordered("member:n1", func(s *site) []*host {
