@@ -231,7 +231,8 @@ class RocksEngine::Database {
     std::lock_guard<std::mutex> lock(flush_mutex_);
     gate_.Flush([&] {
       const uint64_t written = db_->GetLatestSequenceNumber();
-      // From 7.10 on, Flush can return as soon as an earlier flush has ended (docs/rocksdb.md).
+      // From 7.10 on, Flush can return as soon as an earlier flush has ended
+      // (docs/design/rocksdb.md).
       do {
         note_.Take("a flush of the state", db_->Flush({}, all_handles_));
       } while (note_.in_use() && IsFlushing(db(), written));

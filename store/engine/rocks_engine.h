@@ -11,7 +11,7 @@
 //
 // Old records are removed by deleting whole files, and by a compaction filter (rocks_dropper.h).
 //
-// docs/rocksdb.md lists the known bugs of this version, and the guards against them.
+// docs/design/rocksdb.md lists the known bugs of this version, and the guards against them.
 
 #pragma once
 

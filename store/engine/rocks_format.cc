@@ -15,9 +15,11 @@ namespace store {
 
 constexpr std::tuple kRocksDb(ROCKSDB_MAJOR, ROCKSDB_MINOR, ROCKSDB_PATCH);
 static_assert(kRocksDb >= std::tuple(7, 8, 0) && kRocksDb < std::tuple(10, 0, 0),
-              "Datum needs RocksDB 7.8 to 9.x. docs/rocksdb.md says what to check for another one");
+              "Datum needs RocksDB 7.8 to 9.x. "
+              "docs/design/rocksdb.md says what to check for another one");
 static_assert(kRocksDb < std::tuple(8, 1, 0) || kRocksDb >= std::tuple(8, 5, 3),
-              "after a read error, a compaction of this RocksDB can lose data (docs/rocksdb.md)");
+              "after a read error, a compaction of this RocksDB can lose data "
+              "(docs/design/rocksdb.md)");
 static_assert(std::endian::native == std::endian::little, "Datum's files assume this byte order");
 
 namespace {

@@ -32,7 +32,7 @@ PATH = re.compile(r"(?://)?([\w.-]+/[\w./*-]*)")
 CITED_TEST = re.compile(r"\bTest[A-Z][\w*]+|\b([A-Z]\w+)\.[A-Z][\w*]+")
 DEFINED_TEST = re.compile(r"^(?:func (Test\w+)\(|TEST(?:_[FP])?\((\w+),\s*(\w+)\))", re.MULTILINE)
 # These list the tests of etcd.
-FOREIGN_TESTS = ("docs/api/etcd-e2e.md", "docs/api/etcd-suite.md")
+FOREIGN_TESTS = ("tests/etcd_suite/common.md", "tests/etcd_suite/e2e.md")
 
 
 def blank(pattern: re.Pattern[str], text: str) -> str:

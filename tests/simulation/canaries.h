@@ -14,7 +14,7 @@ namespace simulation {
 
 struct Canary {
   const char* name;
-  // The kind of bug in docs/raft-pitfalls.md, and what the bug does.
+  // The kind of bug in tests/simulation/raft-pitfalls.md, and what the bug does.
   const char* row;
   const char* sentence;
 };

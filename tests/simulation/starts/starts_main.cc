@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs generated sequences of an operator (docs/simulation.md). Exits with 1 if one breaks a rule,
-// or if no sequence finds a planted fault.
+// Runs generated sequences of an operator (tests/simulation/README.md). Exits with 1 if one
+// breaks a rule, or if no sequence finds a planted fault.
 
 #include <cstdint>
 #include <iostream>

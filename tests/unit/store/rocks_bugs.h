@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// rocks_bugs.h: the bugs that the system's RocksDB has (docs/rocksdb.md).
+// rocks_bugs.h: the bugs that the system's RocksDB has (docs/design/rocksdb.md).
 
 #pragma once
 
