@@ -27,7 +27,9 @@ class Packages:
 
 def commands_of_manual() -> dict[str, str]:
     """By heading."""
-    sections = re.split(r"(?m)^#+ ", (CHECKOUT / "docs/operations/kubernetes.md").read_text())
+    pages = ("kubernetes.md", "chart.md", "upgrade.md")
+    text = "".join((CHECKOUT / "docs/operations" / page).read_text() for page in pages)
+    sections = re.split(r"(?m)^#+ ", text)
     return {section.splitlines()[0]: "".join(blocks) for section in sections
             if (blocks := re.findall(r"(?ms)^```sh\n(.*?)^```", section))}
 

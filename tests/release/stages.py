@@ -72,6 +72,7 @@ STAGES = [
     Stage("kubernetes", "the chart's jobs under load, with Kubernetes's control plane",
           "tools/dev kubernetes", ("tests/kubernetes/", "tests/find_seaweedfs.sh",
                                    "docs/operations/kubernetes.md", "docs/operations/alerts.yaml",
+                                   "docs/operations/chart.md", "docs/operations/upgrade.md",
                                    "docs/operations/single-sign-on.md")),
     Stage("clients", "the clients of other projects, and Nacos's through outages and restores",
           "tools/dev compat", EVERYTHING),
