@@ -16,3 +16,9 @@ PATH=$plugins:$PATH protoc -I. \
   --go-grpc_out=client/go --go-grpc_opt=module=datum.dev/client/go \
   proto/etcd/{auth,kv,rpc,v3election,v3lock}.proto \
   proto/{applications,archive,cluster_format,configuration,limits,policy,rollout}.proto
+
+# internal/registry has the reason.
+stubs=(client/go/{authpb/auth,mvccpb/kv,etcdserverpb/rpc,v3electionpb/v3election,v3lockpb/v3lock}.pb.go)
+sed -i -e 's|^import ($|&\n"datum.dev/client/go/internal/registry"|' \
+  -e 's|File: protoimpl.DescBuilder{|TypeRegistry: registry.Types,\n&\nFileRegistry: registry.Files,|' "${stubs[@]}"
+gofmt -w "${stubs[@]}"

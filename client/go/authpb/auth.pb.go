@@ -11,6 +11,7 @@
 package authpb
 
 import (
+	"datum.dev/client/go/internal/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -369,7 +370,9 @@ func file_proto_etcd_auth_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_etcd_auth_proto_rawDesc), len(file_proto_etcd_auth_proto_rawDesc)),
 			NumEnums:      1,

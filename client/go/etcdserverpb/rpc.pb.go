@@ -13,6 +13,7 @@ package etcdserverpb
 
 import (
 	authpb "datum.dev/client/go/authpb"
+	"datum.dev/client/go/internal/registry"
 	mvccpb "datum.dev/client/go/mvccpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
@@ -6777,7 +6778,9 @@ func file_proto_etcd_rpc_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_etcd_rpc_proto_rawDesc), len(file_proto_etcd_rpc_proto_rawDesc)),
 			NumEnums:      8,

@@ -11,6 +11,7 @@
 package mvccpb
 
 import (
+	"datum.dev/client/go/internal/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -306,7 +307,9 @@ func file_proto_etcd_kv_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_etcd_kv_proto_rawDesc), len(file_proto_etcd_kv_proto_rawDesc)),
 			NumEnums:      1,

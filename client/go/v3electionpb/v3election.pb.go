@@ -12,6 +12,7 @@ package v3electionpb
 
 import (
 	etcdserverpb "datum.dev/client/go/etcdserverpb"
+	"datum.dev/client/go/internal/registry"
 	mvccpb "datum.dev/client/go/mvccpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
@@ -588,7 +589,9 @@ func file_proto_etcd_v3election_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_etcd_v3election_proto_rawDesc), len(file_proto_etcd_v3election_proto_rawDesc)),
 			NumEnums:      0,

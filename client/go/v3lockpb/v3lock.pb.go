@@ -12,6 +12,7 @@ package v3lockpb
 
 import (
 	etcdserverpb "datum.dev/client/go/etcdserverpb"
+	"datum.dev/client/go/internal/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -281,7 +282,9 @@ func file_proto_etcd_v3lock_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_etcd_v3lock_proto_rawDesc), len(file_proto_etcd_v3lock_proto_rawDesc)),
 			NumEnums:      0,
