@@ -65,6 +65,7 @@ def build(release: Release, work: Path) -> Path:
             # zsh finds the file by its first line, and runs it for the first Tab.
             script = f'#compdef datumctl\n{script}_datumctl "$@"\n'
         files.write(root / path, script)
+    files.copy_all(files.CHECKOUT / "api/datumapi", root / "usr/share/datum/api/datumapi")
     write_documents(release, root)
     sources = licences.write(release, linked.compiled_in(release.programs.values()),
                              root / "usr/share/doc/datum/licenses")

@@ -14,6 +14,7 @@ def build(release: Release, work: Path) -> Path:
     name = f"datum-{release.version}-linux-{release.architecture}"
     licences.write(release, bundle.install(release, work / name),
                    work / name / "share/licenses/datum")
+    files.copy_all(files.CHECKOUT / "api/datumapi", work / name / "share/datum/api/datumapi")
     for path, text in man_pages.pages(release).items():
         files.write(work / name / "share/man" / path, text)
     return files.gzip(files.tar(work, [name], work / f"{name}.tar"), release.quick)

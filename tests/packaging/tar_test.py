@@ -52,6 +52,13 @@ class TarTest(unittest.TestCase):
         said = eventually(lambda: server.run(*datumctl, "get", "greeting"), server.log)
         self.assertEqual(said, "greeting\nhello\n")
 
+    def test_both_packages_have_the_public_protos(self) -> None:
+        top = places.temporary(self)
+        run("tar", "-xzf", places.package("*.tar.gz"), "--strip-components=1", "-C", top)
+        run("dpkg-deb", "--extract", places.package("*.deb"), top)
+        for folder in ("share", "usr/share"):
+            run("diff", "-r", places.CHECKOUT / "api/datumapi", top / folder / "datum/api/datumapi")
+
     def test_each_library_has_its_licence(self) -> None:
         top = places.temporary(self)
         run("tar", "-xzf", places.package("*.tar.gz"), "--strip-components=1", "-C", top)
