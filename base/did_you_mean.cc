@@ -49,8 +49,13 @@ std::string MostSimilar(std::string_view misspelled, const std::vector<std::stri
   return nearest == nullptr ? "" : *nearest;
 }
 
-std::string DidYouMean(std::string_view misspelled, const std::vector<std::string>& names) {
-  const std::string nearest = MostSimilar(misspelled, names);
+std::string DidYouMean(std::string_view misspelled, const std::vector<std::string>& names,
+                       const Synonyms& synonyms) {
+  const auto synonym = synonyms.find(misspelled);
+  const std::string nearest =
+      synonym != synonyms.end() && std::ranges::count(names, synonym->second) > 0
+          ? synonym->second
+          : MostSimilar(misspelled, names);
   return nearest.empty() ? "" : absl::StrCat("; did you mean ", nearest, "?");
 }
 

@@ -157,9 +157,10 @@ absl::StatusOr<datum::signon::WhoAmIResponse> Client::WhoAmI() const {
 absl::Status Client::SignOnRevoke(const std::string& refresh_token) const {
   datum::signon::RevokeRequest request;
   request.set_refresh_token(refresh_token);
-  return connections_
-      ->Ask(Repeat::kFreely, &Endpoint::sign_on, &datum::signon::SignOn::Stub::Revoke, request)
-      .status();
+  const auto response = connections_->Ask(Repeat::kFreely, &Endpoint::sign_on,
+                                          &datum::signon::SignOn::Stub::Revoke, request);
+  if (!response.ok() || !response->is_not_offered()) return response.status();
+  return absl::UnimplementedError("it offers no revocation");
 }
 
 }  // namespace client

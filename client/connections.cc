@@ -17,6 +17,7 @@ namespace client {
 namespace {
 
 constexpr base::Duration kReconnectPoll = std::chrono::milliseconds(10);
+constexpr absl::Duration kCauseTimeout = absl::Milliseconds(500);
 
 constexpr absl::string_view kLearnerRefuses = "etcdserver: rpc not supported for learner";
 
@@ -162,12 +163,36 @@ absl::Status Connections::Run(Repeat repeat, absl::Duration timeout, const Attem
       last = TryOne(endpoints_[place], repeat, deadline, attempt, &elsewhere);
       if (!elsewhere) {
         if (last.ok()) preferred_.store(place, std::memory_order_relaxed);
-        return last;
+        return WithCause(last);
       }
       preferred_.store((place + 1) % endpoints_.size(), std::memory_order_relaxed);
     }
   }
-  return last;
+  return WithCause(last);
+}
+
+// A member without a leader answers only after its own timeout, which is longer than the client's.
+absl::Status Connections::WithCause(const absl::Status& failure) {
+  const bool has_no_answer =
+      absl::IsDeadlineExceeded(failure) ||
+      (absl::IsUnavailable(failure) && absl::StartsWith(failure.message(), "cannot connect"));
+  if (!options_.find_cause || !has_no_answer) return failure;
+  bool lacks_leader = false;
+  for (const Endpoint& endpoint : endpoints_) {
+    if (endpoint.channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY) continue;
+    etcdserverpb::StatusResponse status;
+    const etcdserverpb::StatusRequest request;
+    const Attempt ask =
+        CallOf(&Endpoint::maintenance, &etcdserverpb::Maintenance::Stub::Status, request, &status);
+    bool sent = false;
+    if (!SendTo(endpoint, DeadlineAfter(kCauseTimeout), base::Duration::max(), ask, &sent).ok())
+      continue;
+    if (std::ranges::count(status.errors(), "etcdserver: no leader") == 0) return failure;
+    lacks_leader = true;
+  }
+  if (!lacks_leader) return failure;
+  return absl::Status(failure.code(),
+                      absl::StrCat("the cluster has no leader (", failure.message(), ")"));
 }
 
 absl::Status Connections::RunOn(std::string_view name, absl::Duration timeout,
@@ -178,7 +203,7 @@ absl::Status Connections::RunOn(std::string_view name, absl::Duration timeout,
     const absl::Status connected = Connect(endpoint, deadline);
     if (!connected.ok()) return connected;
     bool sent = false;
-    return SendTo(endpoint, deadline, base::Duration::max(), attempt, &sent);
+    return WithCause(SendTo(endpoint, deadline, base::Duration::max(), attempt, &sent));
   }
   return absl::InvalidArgumentError(
       absl::StrCat("'", std::string(name), "' is not an endpoint of this client"));

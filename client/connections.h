@@ -167,6 +167,8 @@ class Connections {
   // the request, or if it may run twice.
   absl::Status TryOne(const Endpoint& endpoint, Repeat repeat, base::TimePoint deadline,
                       const Attempt& attempt, bool* elsewhere);
+  // With Options::find_cause, says so if a request has failed because there is no leader.
+  absl::Status WithCause(const absl::Status& failure);
   // Returns false at once if the deadline would pass during the pause.
   bool PauseBefore(int round, base::TimePoint deadline);
   base::TimePoint DeadlineAfter(absl::Duration timeout) const;

@@ -36,7 +36,7 @@ def head(name: str, section: int, summary: str, release: Release) -> str:
 
 
 def server_lines(text: str) -> Iterator[str]:
-    for line in text.replace("Usage: server", "Usage: datum-server").splitlines():
+    for line in text.splitlines():
         if not line:
             yield ".PP\n"
         elif re.fullmatch(r"\S.*:", line):

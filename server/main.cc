@@ -143,7 +143,7 @@ void AskForTime() { TellServiceManager("EXTEND_TIMEOUT_USEC=600000000"); }
 void ReturnToCallersDirectory() {
   const auto called_in = FromEnvironment("BUILD_WORKING_DIRECTORY");
   if (called_in.has_value() && chdir(called_in->c_str()) != 0) {
-    std::cerr << "datum: " << *called_in << ": " << strerror(errno) << "\n";
+    std::cerr << "datum-server: " << *called_in << ": " << strerror(errno) << "\n";
   }
 }
 
@@ -190,12 +190,12 @@ int Shrink(const server::Config& config) {
   const absl::Status shrunk =
       server::ShrinkCluster(config, [&] { return StopAsked(config.log.level); });
   server::FlushLog();
-  if (!shrunk.ok()) server::SayLastWords(absl::StrCat("datum: ", shrunk.message()));
+  if (!shrunk.ok()) server::SayOnStderr(absl::StrCat("datum-server: ", shrunk.message()));
   return shrunk.ok() ? 0 : 1;
 }
 
 int ExitCodeOfStart(const absl::Status& status) {
-  if (!status.ok()) server::SayLastWords(absl::StrCat("datum: ", status.message()));
+  if (!status.ok()) server::SayOnStderr(absl::StrCat("datum-server: ", status.message()));
   if (status.ok() || absl::IsCancelled(status)) return 0;  // a signal may come during the start
   return absl::IsInvalidArgument(status) ? 2 : 1;
 }
@@ -220,7 +220,7 @@ std::optional<int> Serve(const server::Config& config, std::atomic<base::Duratio
   TellServiceManager("STOPPING=1");
   const std::string why = (*app)->Leave();
   server::FlushLog();
-  if (!why.empty()) server::SayLastWords("datum: " + why);
+  if (!why.empty()) server::SayOnStderr("datum-server: " + why);
   // A lost state has nothing to save, and RocksDB takes a second to close after a failed flush.
   if (!(*app)->state_is_lost()) app->reset();
   server::FlushLog();
@@ -237,7 +237,7 @@ int main(int argc, char** argv) {
   ReturnToCallersDirectory();
   auto line = server::ParseCommandLine({argv + 1, argv + argc}, WholeEnvironment());
   if (!line.ok()) {
-    std::cerr << "datum: " << line.status().message() << "\nTry --help.\n";
+    std::cerr << "datum-server: " << line.status().message() << "\nTry --help.\n";
     return 2;
   }
   switch (line->action) {
@@ -255,7 +255,7 @@ int main(int argc, char** argv) {
   server::StartLog(argv[0], line->config.log.level);
   const absl::Status log = server::StartLogger(line->config.log);
   if (!log.ok()) {
-    std::cerr << "datum: " << log.message() << "\n";
+    std::cerr << "datum-server: " << log.message() << "\n";
     return 2;
   }
   if (line->config.remove_unlisted_members) return Shrink(line->config);
@@ -267,7 +267,7 @@ int main(int argc, char** argv) {
   }
   LogFlags(*line);
   if (const absl::Status file = CheckRootPasswordFile(line->config); !file.ok()) {
-    server::SayLastWords(absl::StrCat("datum: --root-password-file: ", file.message()));
+    server::SayOnStderr(absl::StrCat("datum-server: --root-password-file: ", file.message()));
     return 1;
   }
   line->config.data_dir = server::ChooseDataDirectory(line->config);

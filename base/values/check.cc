@@ -149,8 +149,13 @@ std::optional<Mistake> CheckValue(std::string_view value, Language language, con
   StepBudget budget(value.size());
   mistake = NestProperties(std::exchange(properties, {}), schema->compiled().subschemas[0], &budget,
                            &tree);
-  return WithShortPath(mistake.has_value() ? mistake
-                                           : ValidateTree(tree, schema->compiled(), &budget));
+  if (!mistake.has_value()) mistake = ValidateTree(tree, schema->compiled(), &budget);
+  // To YAML, a file in TOML or of variables is one string.
+  if (mistake.has_value() && language == Language::kNone && !tree.documents.empty() &&
+      tree.documents[0].root->is_plain && value.find('=') != std::string_view::npos)
+    mistake->reason +=
+        " (the key's name has no known ending, so the value was read as JSON or YAML)";
+  return WithShortPath(mistake);
 }
 
 std::optional<Mistake> CheckAsSpring(const std::vector<SpringFile>& files, std::string_view profile,

@@ -14,13 +14,27 @@
 namespace values {
 namespace {
 
+const char* UsualSlipAt(std::string_view text, size_t at, std::string_view cause) {
+  const char found = at < text.size() ? text[at] : ' ';
+  const std::string_view before = text.substr(0, at);
+  if (cause.starts_with("invalid literal")) {
+    if (found == '/' || found == '#') return " (JSON has no comments)";
+    if (found == '\'') return " (JSON needs double quotes)";
+  } else if ((found == '}' || found == ']') &&
+             before.substr(0, before.find_last_not_of(" \t\r\n") + 1).ends_with(',')) {
+    return " (JSON allows no comma after the last item)";
+  }
+  return "";
+}
+
 // Leaves out what the message quotes from the text.
 Mistake MistakeOfJsonError(std::string_view text, size_t bytes_read, std::string_view message) {
   std::string_view cause = message.substr(0, message.find("; last read"));
   const size_t dash = cause.find(" - ");
   cause.remove_prefix(dash != std::string_view::npos ? dash + 3 : cause.find("] ") + 2);
-  return {.line = LineAt(text, bytes_read == 0 ? 0 : bytes_read - 1),
-          .reason = "not valid JSON: " + std::string(cause)};
+  const size_t at = bytes_read == 0 ? 0 : bytes_read - 1;
+  return {.line = LineAt(text, at),
+          .reason = "not valid JSON: " + std::string(cause) + UsualSlipAt(text, at, cause)};
 }
 
 // The parser takes a zero byte for the end of the text.

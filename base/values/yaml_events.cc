@@ -4,6 +4,7 @@
 
 #include <yaml.h>
 
+#include <algorithm>
 #include <string>
 
 #include "absl/cleanup/cleanup.h"
@@ -41,6 +42,14 @@ YamlEvent YamlEventOf(const yaml_event_t& event) {
   }
 }
 
+// Lines count from 1.
+size_t StartOfLine(std::string_view text, size_t line) {
+  size_t start = 0;
+  for (; line > 1 && start < text.size(); --line)
+    start = std::min(text.find('\n', start), text.size() - 1) + 1;
+  return start;
+}
+
 Mistake MistakeOf(const yaml_parser_t& parser, std::string_view text) {
   Mistake mistake = {.line = parser.problem_mark.line + 1,
                      .reason = std::string(absl::NullSafeStringView(parser.problem))};
@@ -49,6 +58,10 @@ Mistake MistakeOf(const yaml_parser_t& parser, std::string_view text) {
                     parser.context_mark.line + 1);
   }
   if (parser.error == YAML_READER_ERROR) mistake.line = LineAt(text, parser.problem_offset);
+  const std::string_view line = text.substr(StartOfLine(text, mistake.line));
+  if (parser.error == YAML_SCANNER_ERROR &&
+      line.substr(0, line.find_first_not_of(" \t")).find('\t') != line.npos)
+    mistake.reason += " (YAML indents with spaces, but this line has tabs)";
   return mistake;
 }
 

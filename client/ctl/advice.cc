@@ -43,7 +43,19 @@ constexpr Advice kAdvice[] = {
      "status --cluster\" says which, and what helps."},
     {"etcdserver: invalid auth token", "Use a newer --auth-jwt-token, or --user."},
     {"etcdserver: permission denied",
-     "\"datumctl user get NAME --detail\" shows what a user may do."},
+     "\"datumctl user get NAME --detail\" shows what a user may do. Commands for users, members "
+     "and rules need the role root."},
+    {"no leader",
+     "More than half of the members must run and reach each other. \"datumctl inspect\" shows "
+     "which do."},
+    {"Connection refused",
+     "Start the server, or give its address in --endpoints or ETCDCTL_ENDPOINTS."},
+    {"required revision has been compacted",
+     "Under a retention rule, \"datumctl history\" and \"datumctl get --at\" still read older "
+     "revisions."},
+    {"no retention rule has kept",
+     "\"datumctl retention set PREFIX --age 30d\" keeps the changes from now on."},
+    {"snapshot must be requested to one selected node", "Name one member with --endpoints."},
     {"etcdserver: root user does not exist", "Add it first: datumctl user add root"},
     {"etcdserver: invalid auth management",
      "While authentication is enabled, the user root and its role root cannot be removed."},

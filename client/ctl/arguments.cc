@@ -46,6 +46,8 @@ void AddGet(CLI::App* app, GetArguments* get) {
                 "print only the number of keys; needs -w fields or -w json");
   app->add_flag("--print-value-only", get->print_value_only,
                 "print only the values; needs -w simple");
+  app->add_flag("--with-writer", get->with_writer,
+                "also print when and by whom each key was written. Only for Datum");
   app->add_option("--min-create-rev", get->min_create_revision,
                   "only keys with at least this create revision");
   app->add_option("--max-create-rev", get->max_create_revision,
@@ -54,7 +56,8 @@ void AddGet(CLI::App* app, GetArguments* get) {
                   "only keys with at least this modification revision");
   app->add_option("--max-mod-rev", get->max_mod_revision,
                   "only keys with at most this modification revision");
-  AddExamples(app, {"get /shop/ --prefix", "get /shop/db.yaml --at '1h ago'"});
+  AddExamples(app, {"get /shop/ --prefix", "get /shop/db.yaml --with-writer",
+                    "get /shop/db.yaml --at '1h ago'"});
 }
 
 void AddPut(CLI::App* app, PutArguments* put) {
@@ -217,8 +220,20 @@ std::string ReasonOf(const CLI::App& app, const CLI::ParseError& error) {
   }
   const auto any = [](const CLI::App* /*subcommand*/) { return true; };
   for (const CLI::App* each : command->get_subcommands(any)) names.push_back(each->get_name());
-  if (names.empty()) return absl::StrCat("unexpected argument ", word);
-  return absl::StrCat("unknown command ", word, base::DidYouMean(word, names));
+  if (names.empty()) {
+    const CLI::Option* const prefix = command->get_option_no_throw("--prefix");
+    const bool lacks_prefix =
+        prefix != nullptr && prefix->get_items_expected_min() > 0 && prefix->empty();
+    return absl::StrCat("unexpected argument ", word,
+                        lacks_prefix ? "; write --prefix before a prefix" : "");
+  }
+  // The words of other stores and of the shell.
+  static const base::Synonyms kSynonyms = {
+      {"set", "put"},         {"write", "put"},       {"create", "put"}, {"update", "put"},
+      {"cat", "get"},         {"read", "get"},        {"rm", "del"},     {"delete", "del"},
+      {"remove", "del"},      {"list", "ls"},         {"keys", "ls"},    {"undo", "rollback"},
+      {"backup", "snapshot"}, {"restore", "snapshot"}};
+  return absl::StrCat("unknown command ", word, base::DidYouMean(word, names, kSynonyms));
 }
 
 ParsedLine BadLine(const std::string& why) {
@@ -393,6 +408,7 @@ absl::StatusOr<etcdserverpb::RangeRequest> RequestOf(const GetArguments& get) {
   request.set_revision(std::max<int64_t>(get.revision, 0));
   request.set_keys_only(get.keys_only);
   request.set_count_only(get.count_only);
+  request.set_with_writer(get.with_writer);
   request.set_min_create_revision(get.min_create_revision);
   request.set_max_create_revision(get.max_create_revision);
   request.set_min_mod_revision(get.min_mod_revision);

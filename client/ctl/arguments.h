@@ -125,6 +125,7 @@ struct GetArguments {
   bool keys_only = false;
   bool count_only = false;
   bool print_value_only = false;
+  bool with_writer = false;
   int64_t min_create_revision = 0;
   int64_t max_create_revision = 0;
   int64_t min_mod_revision = 0;

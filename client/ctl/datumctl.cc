@@ -252,7 +252,8 @@ int Main(const std::vector<std::string>& line) {
   command.client = *std::move(connected);
   command.printer = MakePrinter({.format = arguments.format,
                                  .hex = arguments.hex,
-                                 .value_only = arguments.get.print_value_only},
+                                 .value_only = arguments.get.print_value_only,
+                                 .with_writer = arguments.get.with_writer},
                                 &std::cout, &std::cerr);
   const Exit ended = arguments.run == kPlain ? PlainVerbs(&command).Run() : arguments.run(&command);
   return ended.ok() ? *ended : Fail(ended.status(), kFailed);

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "base/utf8.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
@@ -192,6 +193,15 @@ class SimplePrinter : public Printer {
       out_ << (options_.hex ? HexEscaped(datum.key()) : datum.key()) << "\n";
     }
     out_ << (options_.hex ? HexEscaped(datum.value()) : datum.value()) << "\n";
+    if (!options_.with_writer) return;
+    out_ << "written"
+         << (datum.written_at_ms() == 0
+                 ? ""
+                 : absl::FormatTime(" at %Y-%m-%dT%H:%M:%E3SZ",
+                                    absl::FromUnixMillis(datum.written_at_ms()),
+                                    absl::UTCTimeZone()))
+         << (datum.written_by().empty() ? "" : " by " + base::Printable(datum.written_by()))
+         << " as revision " << datum.mod_revision() << ", version " << datum.version() << "\n";
   }
 
   void Lines(const Rows& rows) {
@@ -484,7 +494,7 @@ class FieldsPrinter : public Printer {
     Field(prefix + "Version", datum.version());
     Field(prefix + "Value", GoQuoted(datum.value()));
     Field(prefix + "Lease", LeaseId(datum.lease()));
-    // Only `history` asks for these.
+    // Only `history` and --with-writer ask for these.
     if (datum.written_at_ms() != 0) Field(prefix + "WrittenAtMs", datum.written_at_ms());
     if (!datum.written_by().empty()) Field(prefix + "WrittenBy", GoQuoted(datum.written_by()));
   }

@@ -73,6 +73,7 @@ struct PrintOptions {
   OutputFormat format = OutputFormat::kSimple;
   bool hex = false;
   bool value_only = false;
+  bool with_writer = false;
   // On a terminal, the simple format escapes control characters in names. Scripts get the bytes, as
   // from etcdctl. So does everybody for the keys and values that were asked for.
   bool terminal = OutputIsTerminal();

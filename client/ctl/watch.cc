@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/mutex.h"
+#include "client/ctl/advice.h"
 #include "client/ctl/command.h"
 #include "client/ctl/text.h"
 #include "client/watch.h"
@@ -55,6 +56,8 @@ absl::Status Follow(Printer* printer, const std::vector<std::string>& command, W
     if (!answer.ok()) {
       absl::MutexLock lock(&PrintMutex());
       std::cerr << "watch was canceled (" << answer.status().message() << ")\n";
+      if (const auto advice = AdviceFor(answer.status().message()); !advice.empty())
+        std::cerr << advice << "\n";
       etcdserverpb::WatchResponse last;
       last.set_canceled(true);
       last.set_compact_revision(watcher->compact_revision());

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <utility>
 
@@ -36,7 +37,23 @@ std::string UnknownFlag(const std::string& given) {
   for (const Flag& flag : AllFlags()) {
     if (flag.has_effect) known.push_back("--" + flag.name);
   }
-  return absl::StrCat("unknown flag ", given, base::DidYouMean(given, known));
+  // The words of other servers.
+  static const base::Synonyms kSynonyms = {{"--port", "--listen-client-urls"},
+                                           {"--host", "--listen-client-urls"},
+                                           {"--bind", "--listen-client-urls"},
+                                           {"--listen", "--listen-client-urls"},
+                                           {"--dir", "--data-dir"},
+                                           {"--data", "--data-dir"},
+                                           {"--peers", "--initial-cluster"},
+                                           {"--join", "--initial-cluster"},
+                                           {"--conf", "--config-file"},
+                                           {"--verbose", "--log-level"}};
+  return absl::StrCat("unknown flag ", given, base::DidYouMean(given, known, kSynonyms));
+}
+
+bool IsFile(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(path, ignored) && !std::filesystem::is_directory(path, ignored);
 }
 
 // Reads the command line up to --help or --version.
@@ -63,6 +80,12 @@ absl::StatusOr<std::vector<Setting>> ReadArguments(const std::vector<std::string
     Setting given = {"--" + name, FindFlag(name), ""};
     if (given.flag == nullptr)
       return absl::InvalidArgumentError(UnknownFlag("--" + name.substr(0, name.find(' '))));
+    // etcd accepts --config and ignores it. Nobody who names a file means that.
+    const std::string next = i + 1 < arguments.size() ? arguments[i + 1] : "";
+    if (name == "config" &&
+        IsFile(equals != std::string::npos ? argument.substr(equals + 1) : next) &&
+        std::ranges::count(all, "--config-file", &Setting::shown_name) == 0)
+      given.flag = FindFlag("config-file");
     if (equals != std::string::npos) {
       given.value = argument.substr(equals + 1);
     } else if (given.flag->value.kind == FlagKind::kBool) {
@@ -235,10 +258,16 @@ absl::StatusOr<CommandLine> ParseConfigFile(const std::string& text) { return Pa
 std::string HelpText() {
   std::string text = absl::StrCat(
       "Datum is a replicated key-value store that speaks etcd's v3 API.\n\n",
-      "Usage: server [--NAME=VALUE]...\n\n",
-      "Without flags, the server is a cluster of one member. It accepts clients on\n"
-      "127.0.0.1:2379 and stores its data in default.datum. An environment variable such as\n"
-      "ETCD_DATA_DIR also sets a flag. The command line overrides the environment.\n\n",
+      "Examples:\n"
+      "  datum-server\n",
+      Indented("Runs one member for clients on 127.0.0.1:2379, with its data in default.datum."),
+      "  datum-server --data-dir=/var/lib/datum --listen-client-urls=http://127.0.0.1:3379\n",
+      Indented("Keeps the data elsewhere, and serves another port."),
+      "  datum-server --config-file=datum.yaml --dry-run\n",
+      Indented("Says what a start with that file's settings would do."),
+      "\nUsage: datum-server [--NAME=VALUE]...\n\n"
+      "In a checkout, write `./bazelw run //server --` for datum-server. An environment variable\n"
+      "such as ETCD_DATA_DIR also sets a flag. The command line overrides the environment.\n\n",
       "  --help\n", Indented("Prints this text."), "  --version\n",
       Indented("Prints the versions of the API and of Datum."));
   AddFlagsOfHelp(&text);

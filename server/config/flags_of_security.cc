@@ -177,7 +177,7 @@ std::vector<Flag> AuditFlags() {
       {"audit-log", kGroup, "file", "none",
        "Writes one line of JSON for each request: who did what to which keys, and how it ended.",
        SetText(&Config::audit_log)},
-      {"audit-log-methods", kGroup, "names", "all but LeaseKeepAlive",
+      {"audit-log-methods", kGroup, "names", "all but frequent reports",
        "Only methods whose names have one of these parts, such as KV/Put or Auth/.",
        SetTexts(&Config::audit_log_methods)},
       {"audit-log-prefixes", kGroup, "prefixes", "all",

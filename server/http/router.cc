@@ -185,6 +185,10 @@ std::unique_ptr<rpc::StreamHandler> Router::Serve(
     // A relative location keeps the browser below the path of a proxy.
     return Redirect(exchange.get(), (path + "/").substr(path + "/" == kConsolePath ? 1 : 0));
   }
+  // Programs still get the 404 of etcd.
+  if (path == "/" && routes.contains(kConsolePath) &&
+      exchange->request().Find("accept").value_or("").find("text/html") != std::string_view::npos)
+    return Redirect(exchange.get(), std::string(kConsolePath.substr(1)));
   if (route == routes.end()) {
     // The longest route that includes the path comes last.
     for (auto next = routes.begin(); next != routes.end(); ++next) {

@@ -166,7 +166,7 @@ void FlushLog() {
   if (installed != nullptr) installed->Drain(kPatience);
 }
 
-void SayLastWords(const std::string& text) {
+void SayOnStderr(const std::string& text) {
   FlushLog();
   pollfd error_output = {.fd = STDERR_FILENO, .events = POLLOUT};
   if (poll(&error_output, 1, static_cast<int>(kPatience / std::chrono::milliseconds(1))) <= 0)

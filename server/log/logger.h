@@ -78,6 +78,6 @@ absl::Status StartLogger(const LogSettings& settings);
 // Waits until all lines are written, for at most one second.
 void FlushLog();
 // Flushes the log, and writes a line to stderr unless that is full for a second.
-void SayLastWords(const std::string& text);
+void SayOnStderr(const std::string& text);
 
 }  // namespace server

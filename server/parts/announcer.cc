@@ -2,11 +2,19 @@
 
 #include "server/parts/announcer.h"
 
+#include <unistd.h>
+
+#include <filesystem>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/log_values.h"
+#include "base/utf8.h"
 #include "glog/logging.h"
 #include "proto/etcd/raft_internal.pb.h"
+#include "server/console/page.h"
+#include "server/log/logger.h"
 #include "server/replica/ancestry_change.h"
 
 namespace server {
@@ -14,6 +22,20 @@ namespace {
 
 constexpr base::Duration kPublishPause = std::chrono::milliseconds(200);
 constexpr base::Duration kVotePause = std::chrono::milliseconds(20);
+
+// An exact count of a large store would delay the start.
+std::string CountOfKeys(const store::KvMachine& machine) {
+  constexpr uint64_t kCountedKeysMax = 100'000;
+  etcdserverpb::RangeRequest all;
+  all.set_key(std::string(1, '\0'));
+  all.set_range_end(all.key());
+  all.set_count_only(true);
+  const uint64_t estimate = machine.keys_estimate();
+  etcdserverpb::RangeResponse counted;
+  if (estimate > kCountedKeysMax || !machine.Range(all, /*raft_term=*/0, &counted).ok())
+    return absl::StrCat("about ", estimate);
+  return absl::StrCat(counted.count());
+}
 
 }  // namespace
 
@@ -60,10 +82,29 @@ bool Announcer::WaitUntilVoting() {
 
 void Announcer::ReportReady() {
   services_->ReportServing();
+  const Config& config = member_->config;
+  const store::KvMachine& machine = *member_->storage->machine;
+  const bool is_new =
+      member_->storage->promises->boots() <= 1 && machine.revision() == store::kEmptyStoreRevision;
+  std::error_code ignored;
+  const std::string path =
+      std::filesystem::absolute(config.data_dir, ignored).lexically_normal().string();
+  const std::string keys = CountOfKeys(machine);
+  LOG(INFO) << (is_new ? "serving a new store" : "serving an existing store")
+            << " data_dir=" << base::Quoted(path) << " keys=" << base::Quoted(keys);
   LOG(INFO) << "ready to serve client requests member=" << member_->config.name;
   // Scripts that were written for etcd wait for one of these two lines.
   LOG(INFO) << "serving client traffic urls="
             << absl::StrJoin(member_->config.listen_client_urls, ",");
+  if (isatty(STDERR_FILENO) == 1) {
+    const bool has_console = config.console != "off" && config.enable_grpc_gateway;
+    const std::string console = has_console ? ConsoleUrl(config) : "";
+    SayOnStderr(absl::StrCat("\nMember ", base::Printable(config.name), " is ready.",
+                             "\n  Store:    ", is_new ? "new" : "existing", ", in ",
+                             base::Printable(path), "\n  Keys:     ", keys,
+                             "\n  Clients:  ", absl::StrJoin(config.listen_client_urls, ", "),
+                             console.empty() ? "" : "\n  Console:  ", console, "\n"));
+  }
   if (ready_) ready_();
 }
 

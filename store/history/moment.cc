@@ -144,10 +144,18 @@ absl::Status NotRetained(const View& view, const KeyRange& range) {
         "datum: the history of ", base::Quoted(trim->key()), " before revision ", trim->revision(),
         " is compacted, because it would have filled the quota. Name a prefix without these keys"));
   }
+  const bool is_prefix = range.single || range.end == EndOfPrefix(range.begin);
+  const auto& rules = view.retention->rules();
+  const auto narrower = std::ranges::find_if(rules, [&](const RuleState& one) {
+    return one.rule().prefix() != range.begin && one.rule().prefix().starts_with(range.begin);
+  });
   return absl::OutOfRangeError(absl::StrCat(
       "datum: the history before revision ", view.numbers.compact_revision,
-      " is compacted, and no retention rule has kept all these keys back to that moment. A rule "
-      "for /a/ does not cover /a"));
+      " is compacted, and no retention rule has kept ",
+      is_prefix ? base::Quoted(range.begin) : "all these keys", " back to that moment",
+      range.single || narrower == rules.end()
+          ? ""
+          : ". The rule for " + base::Quoted(narrower->rule().prefix()) + " covers only a part"));
 }
 
 absl::StatusOr<int64_t> RevisionOfMoment(const View& view, const KeyRange& range,

@@ -25,6 +25,8 @@ export interface ProviderOptions {
   users: Record<string, string[]>;
   /** The roles of each group. */
   roles: Record<string, string[]>;
+  /** False for a provider without a revocation_endpoint. */
+  revokes?: boolean;
 }
 
 /** The provider's own pages would load fonts from the internet. */
@@ -178,7 +180,7 @@ export class Provider {
       renderError: (context, out) => void (context.body = JSON.stringify(out)),
       features: {
         devInteractions: { enabled: false },
-        revocation: { enabled: true },
+        revocation: { enabled: this.options.revokes ?? true },
         deviceFlow: {
           enabled: true,
           userCodeInputSource: (context, form) => void (context.body = html(form)),

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/random.h"
@@ -150,7 +151,8 @@ class SyncLoop {
     std::erase_if(cause, absl::ascii_isdigit);
     if (causes_.size() == kCausesMax) causes_.clear();
     if (!causes_.insert(endpoint + cause).second) return;
-    std::cerr << "Warning: " << endpoint << ": " << base::Printable(text) << ". The files stay\n";
+    std::cerr << "Warning: " << (absl::StrContains(text, endpoint) ? "" : endpoint + ": ")
+              << base::Printable(text) << ". The files stay\n";
   }
 
   const Options& options_;

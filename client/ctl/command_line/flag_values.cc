@@ -3,7 +3,9 @@
 #include "client/ctl/command_line/flag_values.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "base/did_you_mean.h"
@@ -74,6 +76,77 @@ std::vector<std::string> WithFlagsBehindCommand(const CLI::App& app,
   return words;
 }
 
+bool IsTruthValue(const std::string& text) {
+  try {
+    CLI::detail::to_flag_value(text);
+    return true;
+  } catch (const std::exception&) {
+    return false;
+  }
+}
+
+// Commands take a prefix as `--prefix P`, as a key with the switch --prefix, or as an argument.
+// This turns the other spellings into that of the command. All of them would be errors otherwise.
+std::vector<std::string> WithPrefixAsDeclared(const CLI::App& app, std::vector<std::string> line) {
+  const CLI::App* command = &app;
+  std::vector<size_t> plain;
+  std::optional<size_t> at;
+  for (size_t i = 0; i < line.size() && line[i] != "--"; ++i) {
+    const std::string& word = line[i];
+    if (word == "--prefix" || word.starts_with("--prefix=")) at = i;
+    if (const CLI::Option* const flag = FindLastFlag(command, word)) {
+      const bool takes_next = flag->get_items_expected_min() > 0 && word.find('=') == word.npos &&
+                              (word.size() == 2 || word[1] == '-');
+      const bool is_bare =
+          at == i && i + 1 < line.size() && FindFlag(command, line[i + 1]) != nullptr;
+      i += takes_next && !is_bare ? 1 : 0;
+    } else if (CommandAfter(command, word) != command) {
+      command = CommandAfter(command, word);
+    } else if (!word.starts_with('-')) {
+      plain.push_back(i);
+    }
+  }
+  const auto count_arguments = [&](bool only_required) {
+    return command
+        ->get_options([&](const CLI::Option* one) {
+          return one->get_positional() && (one->get_required() || !only_required);
+        })
+        .size();
+  };
+  const CLI::Option* const flag = command->get_option_no_throw("--prefix");
+  const bool takes_value = flag != nullptr && flag->get_items_expected_min() > 0;
+  if (!at) {
+    // `export /shop/ out` and `apply config/*` must stay errors.
+    if (takes_value && plain.size() == count_arguments(false) + 1) {
+      std::string& last = line[plain.back()];
+      std::error_code ignored;
+      const bool has_folder = command->get_option_no_throw("folder") == nullptr ||
+                              std::filesystem::is_directory(line[plain.front()], ignored);
+      if (has_folder && last.ends_with('/') && !std::filesystem::exists(last, ignored))
+        last.insert(0, "--prefix=");
+    }
+    return line;
+  }
+  const bool has_value = line[*at] != "--prefix";
+  const std::string value = has_value ? line[*at].substr(line[*at].find('=') + 1) : "";
+  if (takes_value) {
+    const bool is_bare =
+        !has_value && (*at + 1 == line.size() || (FindFlag(command, line[*at + 1]) != nullptr &&
+                                                  FindFlag(command, "--yes") != nullptr));
+    if (is_bare && plain.size() > count_arguments(true) && plain.back() + 1 == *at)
+      std::swap(line[*at - 1], line[*at]);
+  } else if (flag != nullptr) {
+    if (value.empty() || IsTruthValue(value)) return line;
+    line[*at] = value;
+    line.insert(line.begin() + static_cast<ptrdiff_t>(*at), "--prefix");
+  } else if (command->get_option_no_throw("prefix") != nullptr) {
+    // `--prefix $EMPTY` must not come to mean all keys.
+    if (!value.empty()) line[*at] = value;
+    if (!has_value && !plain.empty()) line.erase(line.begin() + static_cast<ptrdiff_t>(*at));
+  }
+  return line;
+}
+
 std::vector<std::string> ConnectionFlags(const std::multimap<std::string, std::string>& global) {
   std::vector<std::string> flags;
   for (const auto& [name, value] : global) {
@@ -103,7 +176,8 @@ std::vector<std::string> LongFlagsOf(const CLI::App* command) {
 absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
                                                const std::vector<std::string>& given,
                                                bool allows_space) {
-  const std::vector<std::string> line = WithFlagsBehindCommand(app, given);
+  const std::vector<std::string> line =
+      WithPrefixAsDeclared(app, WithFlagsBehindCommand(app, given));
   PairedLine paired;
   std::multimap<std::string, std::string> global;
   absl::Status slip;

@@ -133,7 +133,12 @@ absl::StatusOr<etcdserverpb::RangeResponse> RangeAt(const Client& client,
   ASSIGN_OR_RETURN(const KeysAtMoment keys, ReadPages(client, read, keeps));
   const bool has_the_key = request.range_end().empty() && response.count() == 1;
   if (!has_the_key) RETURN_IF_ERROR(keys.CheckComplete());
-  for (const auto& [key, datum] : keys.datums) *response.add_kvs() = KeyValueOf(datum);
+  for (const auto& [key, datum] : keys.datums) {
+    mvccpb::KeyValue& added = *response.add_kvs() = KeyValueOf(datum);
+    if (!request.with_writer()) continue;
+    added.set_written_at_ms(datum.written_at_ms());
+    added.set_written_by(datum.written_by());
+  }
   return response;
 }
 

@@ -17,6 +17,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "glog/logging.h"
 #include "grpc/support/log.h"
@@ -72,14 +73,15 @@ Outcome Try(const std::string& address, const std::shared_ptr<rpc::TlsContext>& 
   std::promise<Outcome> outcome;
   rpc::Dialer dialer("find cause", &clock, tls);
   dialer.loop().Run([&] {
-    dialer.Connect(
-        (tls == nullptr ? "" : "https://") + address,
-        absl::ToChronoNanoseconds(deadline - absl::Now()),
-        [&](const absl::StatusOr<std::unique_ptr<rpc::Socket>>& socket) {
-          outcome.set_value(socket.ok()
-                                ? Greet(socket->get(), deadline)
-                                : Outcome{.unreachable = std::string(socket.status().message())});
-        });
+    dialer.Connect((tls == nullptr ? "" : "https://") + address,
+                   absl::ToChronoNanoseconds(deadline - absl::Now()),
+                   [&](const absl::StatusOr<std::unique_ptr<rpc::Socket>>& socket) {
+                     outcome.set_value(socket.ok()
+                                           ? Greet(socket->get(), deadline)
+                                           : Outcome{.unreachable = std::string(absl::StripPrefix(
+                                                         socket.status().message(),
+                                                         "cannot connect to " + address + ": "))});
+                   });
   });
   return outcome.get_future().get();
 }

@@ -185,7 +185,8 @@ Exit RunLogout(Command* command) {
             ? command->client->SignOnRevoke(login.refresh_token)
             : absl::FailedPreconditionError("the login was not made for all of these endpoints");
     if (!revoked.ok())
-      std::cerr << "Warning: the provider was not told: " << revoked.message() << "\n";
+      std::cerr << "Warning: the provider was not told: " << revoked.message()
+                << ". A copy of the refresh token stays valid until you end the session there\n";
   }
   std::cout << (logins.empty() ? "Not logged in at these endpoints\n" : "Logged out\n");
   return kDone;

@@ -203,13 +203,15 @@ absl::StatusOr<signon::TokenResponse> LoginFlows::Token(const signon::TokenReque
 absl::StatusOr<signon::RevokeResponse> LoginFlows::Revoke(
     const signon::RevokeRequest& request) const {
   ASSIGN_OR_RETURN(const auto discovery, Discover());
-  if (discovery->revocation_url.empty()) return signon::RevokeResponse();
+  signon::RevokeResponse response;
+  response.set_is_not_offered(discovery->revocation_url.empty());
+  if (response.is_not_offered()) return response;
   Query form = {{"token", request.refresh_token()}, {"token_type_hint", "refresh_token"}};
   const LoginClient client = TakeClient(&form["token"]);
   ASSIGN_OR_RETURN(const ProviderAnswer posted,
                    PostForm(issuer_, *discovery, client, discovery->revocation_url, form));
   RETURN_IF_ERROR(posted.refusal);
-  return signon::RevokeResponse();
+  return response;
 }
 
 absl::StatusOr<std::shared_ptr<const Discovery>> LoginFlows::Discover() const {

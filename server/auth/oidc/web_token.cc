@@ -223,7 +223,11 @@ absl::StatusOr<store::Caller> WebToken::Check(const IssuerSettings& issuer, cons
     return absl::PermissionDeniedError(absl::StrCat(
         "datum: ", caller.user, " has no role: --oidc-config-file names neither the subject \"",
         Excerpt(TextOf(claims_, "sub")), "\" nor one of the groups [",
-        Excerpt(absl::StrJoin(GroupsFor(issuer), ", ")), "]"));
+        Excerpt(absl::StrJoin(GroupsFor(issuer), ", ")), "]",
+        GroupsFor(issuer).empty() && !issuer.groups.empty()
+            ? ". The provider must put the groups into the token, because Datum does not ask "
+              "/userinfo"
+            : ""));
   }
   if (caller.outside_roles.size() > kRolesMax) {
     return absl::PermissionDeniedError(

@@ -18,7 +18,7 @@ var (
 	wayPattern  = regexp.MustCompile(`(?:^|\(\d+\) )(.*?): (.*?)\. Cost: .+?\.(?: |$)`)
 	stepPattern = regexp.MustCompile("^on (.+?): (stop the member|start the member|restart the member with|restart the member without|run)(?: `(.*)`)?$")
 	// After the cause, in the last line of a start that was refused.
-	refusalPattern = regexp.MustCompile(`(?m)^datum: .*?\. ((?:\(1\) |To |If ).*) reason=(\w+)$`)
+	refusalPattern = regexp.MustCompile(`(?m)^datum-server: .*?\. ((?:\(1\) |To |If ).*) reason=(\w+)$`)
 )
 
 // A way is one of those that a message offers, with the outcome that it promises.

@@ -34,6 +34,18 @@ std::string Properties(const std::string& value, const std::string& schema = "")
   return Verdict(Language::kProperties, value, schema);
 }
 
+TEST(CheckTest, NamesTheUsualSlips) {
+  EXPECT_THAT(Yaml("db:\n\thost: a\n"), HasSubstr("this line has tabs"));
+  EXPECT_THAT(Yaml("db:\r\n  a: 1\r\n \tb: 2\r\n"), HasSubstr("this line has tabs"));
+  EXPECT_THAT(Yaml("db:\t@\n"), testing::Not(HasSubstr("this line has tabs")));
+  EXPECT_THAT(Json("{\n  // why\n}"), HasSubstr("no comments"));
+  EXPECT_THAT(Json(R"({"a": 1 /* why */})"), HasSubstr("no comments"));
+  EXPECT_THAT(Json("{'a': 1}"), HasSubstr("double quotes"));
+  EXPECT_THAT(Json("[1,\n]"), HasSubstr("no comma after"));
+  for (const char* value : {"host = \"a\"\npool = 2\n", "HOST=a\nPOOL=2\n"})
+    EXPECT_THAT(Verdict(Language::kNone, value, "type: object"), HasSubstr("as JSON or YAML"));
+}
+
 // In each copy, $0 is its number and $1 that of the next.
 std::string Copies(int count, const char* pattern) {
   std::string text;

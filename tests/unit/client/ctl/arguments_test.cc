@@ -32,6 +32,41 @@ TEST(DatumctlArguments, GlobalFlagsMayComeBeforeOrAfterTheVerb) {
   }
 }
 
+TEST(DatumctlArguments, EachCommandTakesEachSpellingOfAPrefix) {
+  using PrefixIn = std::function<std::string(const Arguments&)>;
+  const PrefixIn of_keys = [](const Arguments& one) { return one.keys.prefix.value_or(""); };
+  const std::tuple<Line, Line, PrefixIn> commands[] = {
+      {{"get"}, {}, [](const Arguments& one) { return one.get.prefix ? one.get.key : ""; }},
+      {{"del"}, {}, [](const Arguments& one) { return one.del.prefix ? one.del.key : ""; }},
+      {{"rollback"}, {"--to", "2"}, of_keys},
+      {{"applications"}, {}, of_keys},
+      {{"diff"}, {"--from", "2"}, of_keys},
+      {{"apply", "."}, {"--dry-run"}, of_keys},
+      {{"export", "."}, {}, of_keys}};
+  for (const auto& [before, behind, prefix_in] : commands) {
+    for (const Line& spelling :
+         {Line{"--prefix", "/shop/"}, Line{"--prefix=/shop/"}, Line{"/shop/", "--prefix"}}) {
+      Line line = before;
+      for (const Line& more : {spelling, behind}) line.insert(line.end(), more.begin(), more.end());
+      EXPECT_EQ(prefix_in(Parsed(line)), "/shop/") << testing::PrintToString(line);
+    }
+  }
+  EXPECT_EQ(Parsed({"apply", ".", "/shop/"}).keys.prefix, "/shop/");
+  EXPECT_FALSE(Parsed({"get", "k", "--prefix=false"}).get.prefix);
+}
+
+TEST(DatumctlArguments, AnAmbiguousPrefixIsRefused) {
+  for (const Line& line : {Line{"export", "/shop/", "out/"}, Line{"apply", ".", "../"},
+                           Line{"apply", ".", "--prefix"}, Line{"applications", "--prefix"},
+                           Line{"applications", "--prefix="}, Line{"search", "two", "words"}})
+    EXPECT_FALSE(ParseCommandLine(line).run) << testing::PrintToString(line);
+}
+
+TEST(DatumctlArguments, TheWordsOfOtherStoresLeadToTheRightCommand) {
+  EXPECT_NE(ParseCommandLine({"set", "a", "b"}).error.find("mean put?"), std::string::npos);
+  EXPECT_NE(ParseCommandLine({"rm", "a"}).error.find("mean del?"), std::string::npos);
+}
+
 TEST(DatumctlArguments, VerbsAndTheirShortForms) {
   EXPECT_EQ(Parsed({"endpoint", "status"}).verb, Verb::kEndpointStatus);
   EXPECT_EQ(Parsed({"status"}).verb, Verb::kEndpointStatus);

@@ -60,6 +60,7 @@ TEST(FlagsTest, TheConsoleHasThreeModes) {
 
 TEST(FlagsTest, ErrorsNameTheFlag) {
   EXPECT_EQ(Why({"--data-dirr=x"}), "unknown flag --data-dirr; did you mean --data-dir?");
+  EXPECT_EQ(Why({"--port=1"}), "unknown flag --port; did you mean --listen-client-urls?");
   EXPECT_EQ(Why({"-nmae", "x"}), "unknown flag --nmae; did you mean --name?");
   EXPECT_EQ(Why({"--nonsense"}), "unknown flag --nonsense");
   EXPECT_EQ(Why({"serve"}), "unexpected argument serve; the server takes only flags");
@@ -182,6 +183,13 @@ TEST_F(ConfigFileFlagTest, TheFileReplacesFlagsAndEnvironment) {
               ElementsAre(testing::HasSubstr(
                   "settings=ETCD_DATA_DIR,ETCD_MAX_TXN_OPS,--max-txn-ops,--name ")));
   EXPECT_EQ(Parse({"--name=a"}, {{"ETCD_CONFIG_FILE", path_}})->config.name, "f");
+}
+
+TEST_F(ConfigFileFlagTest, ConfigNamesTheFileIfThatExists) {
+  EXPECT_EQ(Parse({"--config=" + path_})->config.name, "f");
+  EXPECT_EQ(Parse({"--config", path_})->config.name, "f");
+  EXPECT_EQ(Parse({"--config=" + path_ + ".missing", "--name=a"})->config.name, "a");
+  EXPECT_EQ(Parse({"--config", "--name=a"})->config.name, "a");
 }
 
 TEST_F(ConfigFileFlagTest, TheFlagsAreStillChecked) {

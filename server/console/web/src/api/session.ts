@@ -5,6 +5,7 @@
 import { createContext, useContext } from "react";
 import { type Limits } from "../data/plan";
 import { type KeyRange, covers } from "../data/range";
+import { createStore } from "../data/store";
 import { IS_READ_ONLY } from "../page";
 import { type Mode } from "./archive";
 import { type WireRange, call, fromWire, renewToken } from "./call";
@@ -63,11 +64,18 @@ export async function logIn(name: string, password: string): Promise<void> {
   replaceSession(await authenticate(name, password));
 }
 
+/** True after a logout of which the provider knows nothing. */
+export const isUnrevoked = createStore(false);
+
 export function endSession(): void {
   const refresh_token = refreshToken.get();
   replaceSession(null);
-  // The tab has forgotten it, also if the provider cannot be told.
-  if (refresh_token) call("/datum/v1/signon/revoke", { refresh_token }).catch(() => undefined);
+  isUnrevoked.set(false);
+  if (!refresh_token) return;
+  call<{ is_not_offered?: boolean }>("/datum/v1/signon/revoke", { refresh_token }).then(
+    (answer) => isUnrevoked.set(answer.is_not_offered ?? false),
+    () => isUnrevoked.set(true),
+  );
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined);

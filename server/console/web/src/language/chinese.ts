@@ -654,6 +654,9 @@ export const CHINESE = {
   "Your approval is counted": "已记录你的批准",
   "Your edit": "你的修改",
   "Your session has ended": "会话已结束",
+  "The provider has not revoked your login": "身份提供方未撤销您的登录",
+  "This tab has forgotten the login. To end it everywhere, log out at the provider.":
+    "此标签页已清除登录信息。若要彻底结束登录，请在身份提供方处退出。",
   "Your unsaved edits are still here.": "未保存的修改仍然保留着。",
   "Your unsaved edits will be lost.": "未保存的修改将会丢失。",
   "Yours is the last approval, so the change is written at once.":

@@ -4,7 +4,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { type ReactNode } from "react";
 import { Code, hasCode } from "../api/call";
 import { token } from "../api/credentials";
-import { logIn } from "../api/session";
+import { isUnrevoked, logIn } from "../api/session";
 import { beginSignOn, readProvider, signOnFailure } from "../api/sign_on";
 import { Button, Field, Notice, PasswordField } from "../components/basics";
 import { type Fields, fieldsOf } from "../components/dialog";
@@ -18,8 +18,14 @@ function SignOn({ provider, hasDrafts }: { provider: string; hasDrafts: boolean 
   // Drafts are only in memory, so this page must stay.
   const { mutate, error, isPending } = useMutation({ mutationFn: () => beginSignOn(hasDrafts) });
   const failure = useStore(signOnFailure) || error?.message;
+  const mayBeValid = useStore(isUnrevoked);
   return (
     <>
+      {mayBeValid && (
+        <Notice tone="warn" title={t("The provider has not revoked your login")}>
+          {t("This tab has forgotten the login. To end it everywhere, log out at the provider.")}
+        </Notice>
+      )}
       {failure && (
         <Notice tone="bad" title={t("Single sign-on has failed")}>
           {failure.replace(/^datum: /, "")}

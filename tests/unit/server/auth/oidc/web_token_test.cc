@@ -95,7 +95,7 @@ TEST_F(WebTokenTest, NamesTheWrongClaim) {
       {R"({"sub":")" + std::string(256, 'a') + "\"}", "255 bytes"},
       {R"({"events":{}})", "an event"},
       {R"({"groups":["root","job"]})", "PERMISSION_DENIED"},
-      {R"({"groups":null,"sub":"dev"})", "has no role"},
+      {R"({"groups":null,"sub":"dev"})", "does not ask /userinfo"},
   };
   for (const auto& [claims, cause] : cases)
     EXPECT_THAT(Judge(TokenWith(claims)), HasSubstr(cause)) << claims;
