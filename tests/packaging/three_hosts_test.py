@@ -33,6 +33,11 @@ class ThreeHostsTest(unittest.TestCase):
         said = run(*network.hub.enter, *BASH, check, directory=setup)
         self.assertEqual(said.count("https://10.0.0."), 3)
         self.assertIn("greeting\nhello", said)
+        exports = "".join(line for line in check.splitlines(True) if line.startswith("export"))
+        users = THREE_HOSTS.commands("7. Turn on authentication")
+        pack = THREE_HOSTS.commands("8. Open the console").strip() + " -passout pass:p"
+        run(*network.hub.enter, *BASH, f"{exports}printf 'p\\np\\n' | {users}{pack}",
+            directory=setup)
         hosts[0].run("systemctl stop datum")
         # `endpoint status` fails if a member is down.
         check = "\n".join(line for line in check.splitlines() if "endpoint status" not in line)

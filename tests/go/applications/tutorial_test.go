@@ -3,6 +3,7 @@
 package applications
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,10 +27,22 @@ func TestTheTutorialPrintsWhatItPromises(t *testing.T) {
 	directory := t.TempDir()
 	var applications []*rig.Program
 	var promised []string
+	var watch *rig.Program
+	var leader *launcher.Member
 	output, kills := "", 0
 	for _, block := range projects.Blocks(t, "docs/tutorial.md") {
 		code := strings.TrimSpace(block.Code)
 		switch {
+		case strings.HasPrefix(code, "datumctl watch"):
+			// The next command may be quicker than this one.
+			watch = rig.Run(t, directory, fmt.Sprint(code, " --rev=", r.Revision()+1), environment)
+		case strings.HasPrefix(code, "PUT\n"):
+			watch.Await(code)
+		case code == "pkill -9 -f data-dir=local.datum/n2":
+			leader = must.Return[*launcher.Member](t)(r.Leader(must.Context(t)))
+			must.Succeed(t, leader.Kill9())
+		case strings.HasSuffix(code, "local_cluster -- n2"):
+			must.Succeed(t, leader.Restart())
 		case strings.Contains(code, "pkill -9"):
 			r.KillAll()
 			must.Succeed(t, r.RestartAll())
@@ -48,7 +61,7 @@ func TestTheTutorialPrintsWhatItPromises(t *testing.T) {
 			promised = append(promised, code)
 			rig.AwaitAll(applications, code+"\n")
 		default:
-			times := regexp.MustCompile(`\S+Z,`)
+			times := regexp.MustCompile(`\S+Z\b`)
 			r.Has(times.ReplaceAllString(output, ""), strings.Split(times.ReplaceAllString(code, ""), "\n")...)
 		}
 	}

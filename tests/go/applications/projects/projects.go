@@ -94,22 +94,36 @@ func Build(t testing.TB, project, script string, environment ...string) string {
 	return rig.Shell(t, project, inTurn+script, environment...)
 }
 
-// FromPages does what the pages say in an empty folder, and returns that. The edits may be nil.
-func FromPages(t testing.TB, edits *strings.Replacer, pages ...string) string {
-	repository, project := t.TempDir(), must.Return[string](t)(os.MkdirTemp(home, ""))
-	rig.Shell(t, repository, `cp -RL "$ROOT/proto" .; mkdir client
-		for part in go java spring; do [ ! -d "$ROOT/client/$part" ] || cp -RL "$ROOT/client/$part" client; done
+// SaveIn saves the code if the page says so. The edits may be nil.
+func (b Block) SaveIn(t testing.TB, project string, edits *strings.Replacer) bool {
+	name := regexp.MustCompile("Save this as `(.*)`").FindStringSubmatch(b.Text)
+	if name == nil {
+		return false
+	}
+	if edits != nil {
+		b.Code = edits.Replace(b.Code)
+	}
+	save(t, filepath.Join(project, name[1]), b.Code)
+	return true
+}
+
+// Repository returns the URL of a git repository with the checkout's libraries and protos.
+func Repository(t testing.TB) string {
+	repository := t.TempDir()
+	rig.Shell(t, repository, `mkdir client
+		for part in api proto client/{go,java,spring}; do [ ! -d "$ROOT/$part" ] || cp -RL "$ROOT/$part" $part; done
 		chmod -R u+w .; rm -rf client/*/target
 		git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm test`, "ROOT="+Checkout(t))
+	return "file://" + repository
+}
+
+// FromPages does what the pages say in an empty folder, and returns that. The edits may be nil.
+func FromPages(t testing.TB, edits *strings.Replacer, pages ...string) string {
+	repository, project := Repository(t), must.Return[string](t)(os.MkdirTemp(home, ""))
 	for _, page := range pages {
 		for _, block := range Blocks(t, page) {
-			name := regexp.MustCompile("Save this as `(.*)`").FindStringSubmatch(block.Text)
-			if name == nil {
-				Build(t, project, block.Code, "DATUM_URL=file://"+repository)
-			} else if edits == nil {
-				save(t, filepath.Join(project, name[1]), block.Code)
-			} else {
-				save(t, filepath.Join(project, name[1]), edits.Replace(block.Code))
+			if !block.SaveIn(t, project, edits) {
+				Build(t, project, block.Code, "DATUM_URL="+repository)
 			}
 		}
 	}
