@@ -152,7 +152,7 @@ absl::Status NotRetained(const View& view, const KeyRange& range) {
   return absl::OutOfRangeError(absl::StrCat(
       "datum: the history before revision ", view.numbers.compact_revision,
       " is compacted, and no retention rule has kept ",
-      is_prefix ? base::Quoted(range.begin) : "all these keys", " back to that moment",
+      is_prefix ? base::Quoted(std::string(range.begin)) : "all these keys", " back to that moment",
       range.single || narrower == rules.end()
           ? ""
           : ". The rule for " + base::Quoted(narrower->rule().prefix()) + " covers only a part"));
