@@ -192,7 +192,7 @@ absl::Status Connections::WithCause(const absl::Status& failure) {
   }
   if (!lacks_leader) return failure;
   return absl::Status(failure.code(),
-                      absl::StrCat("the cluster has no leader (", failure.message(), ")"));
+                      absl::StrCat("the members that answer have no leader (", failure.message(), ")"));
 }
 
 absl::Status Connections::RunOn(std::string_view name, absl::Duration timeout,

@@ -49,7 +49,8 @@ while [ ${#members[@]} != 0 ]; do
     unset "members[$process]"
     # A member that fails by itself, such as on a port in use, must not go unnoticed.
     [ $code = 0 ] || [ $code -gt 128 ] || exit $code
-    echo "$name has ended. To bring it back: ./bazelw run //server:local_cluster -- $name" >&2
+    echo "$name has ended. To bring it back${1:+, add your flags to}:" \
+      "./bazelw run //server:local_cluster -- $name" >&2
   done
 done
 exit $code

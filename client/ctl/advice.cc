@@ -12,6 +12,9 @@ struct Advice {
   absl::string_view sentence;
 };
 
+constexpr char kCheckQuorum[] =
+    "More than half of the members must run and reach each other. \"datumctl inspect\" shows "
+    "which do.";
 constexpr char kCheckIssuer[] =
     "Compare the token with its issuer in the members' --oidc-config-file.";
 
@@ -45,9 +48,8 @@ constexpr Advice kAdvice[] = {
     {"etcdserver: permission denied",
      "\"datumctl user get NAME --detail\" shows what a user may do. Commands for users, members "
      "and rules need the role root."},
-    {"no leader",
-     "More than half of the members must run and reach each other. \"datumctl inspect\" shows "
-     "which do."},
+    {"etcdserver: no leader", kCheckQuorum},
+    {"have no leader", kCheckQuorum},
     {"Connection refused",
      "Start the server, or give its address in --endpoints or ETCDCTL_ENDPOINTS."},
     {"required revision has been compacted",

@@ -18,7 +18,9 @@ PATH=$plugins:$PATH protoc -I. \
   proto/{applications,archive,cluster_format,configuration,limits,policy,rollout}.proto
 
 # internal/registry has the reason.
-stubs=(client/go/{authpb/auth,mvccpb/kv,etcdserverpb/rpc,v3electionpb/v3election,v3lockpb/v3lock}.pb.go)
+stubs=(client/go/{authpb/auth,mvccpb/kv,etcdserverpb/rpc}.pb.go
+  client/go/{v3electionpb/v3election,v3lockpb/v3lock}.pb.go)
 sed -i -e 's|^import ($|&\n"datum.dev/client/go/internal/registry"|' \
-  -e 's|File: protoimpl.DescBuilder{|TypeRegistry: registry.Types,\n&\nFileRegistry: registry.Files,|' "${stubs[@]}"
+  -e 's|File: protoimpl.DescBuilder{|TypeRegistry: registry.Types,\n&|' \
+  -e 's|File: protoimpl.DescBuilder{|&\nFileRegistry: registry.Files,|' "${stubs[@]}"
 gofmt -w "${stubs[@]}"

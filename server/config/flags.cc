@@ -83,8 +83,7 @@ absl::StatusOr<std::vector<Setting>> ReadArguments(const std::vector<std::string
     // etcd accepts --config and ignores it. Nobody who names a file means that.
     const std::string next = i + 1 < arguments.size() ? arguments[i + 1] : "";
     if (name == "config" &&
-        IsFile(equals != std::string::npos ? argument.substr(equals + 1) : next) &&
-        std::ranges::count(all, "--config-file", &Setting::shown_name) == 0)
+        IsFile(equals != std::string::npos ? argument.substr(equals + 1) : next))
       given.flag = FindFlag("config-file");
     if (equals != std::string::npos) {
       given.value = argument.substr(equals + 1);
@@ -240,13 +239,17 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
   std::vector<Setting> settings = ReadEnvironment(environment);
   settings.insert(settings.end(), from_arguments.begin(), from_arguments.end());
   std::string path;
+  // Flags beside --config have always counted, so they override its file.
+  std::string defaults;
   for (const Setting& setting : settings) {
-    if (setting.flag->name == "config-file") path = TrimmedValue(setting);
+    if (setting.flag->name != "config-file") continue;
+    (setting.shown_name == "--config" ? defaults : path) = TrimmedValue(setting);
   }
   // With --config-file, the other flags are not used, but they must be valid.
   if (!path.empty()) RETURN_IF_ERROR(ApplySettings(from_arguments).status());
-  ASSIGN_OR_RETURN(CommandLine line,
-                   path.empty() ? Validated(settings) : ParseFileInstead(path, settings));
+  ASSIGN_OR_RETURN(CommandLine line, !path.empty()       ? ParseFileInstead(path, settings)
+                                     : !defaults.empty() ? ParseFileAt(defaults, settings)
+                                                         : Validated(settings));
   ReportUnknownVariables(environment, &line.warnings);
   if (const auto release = environment.find("DATUM_HELM_RELEASE"); release != environment.end())
     line.config.helm_release = release->second;

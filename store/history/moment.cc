@@ -146,6 +146,8 @@ absl::Status NotRetained(const View& view, const KeyRange& range) {
   }
   const bool is_prefix = range.single || range.end == EndOfPrefix(range.begin);
   const auto& rules = view.retention->rules();
+  const bool is_covered = std::ranges::any_of(
+      rules, [&](const RuleState& one) { return range.begin.starts_with(one.rule().prefix()); });
   const auto narrower = std::ranges::find_if(rules, [&](const RuleState& one) {
     return one.rule().prefix() != range.begin && one.rule().prefix().starts_with(range.begin);
   });
@@ -153,7 +155,7 @@ absl::Status NotRetained(const View& view, const KeyRange& range) {
       "datum: the history before revision ", view.numbers.compact_revision,
       " is compacted, and no retention rule has kept ",
       is_prefix ? base::Quoted(std::string(range.begin)) : "all these keys", " back to that moment",
-      range.single || narrower == rules.end()
+      range.single || !is_prefix || is_covered || narrower == rules.end()
           ? ""
           : ". The rule for " + base::Quoted(narrower->rule().prefix()) + " covers only a part"));
 }

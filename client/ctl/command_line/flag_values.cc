@@ -3,7 +3,6 @@
 #include "client/ctl/command_line/flag_values.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <map>
 #include <optional>
 
@@ -119,10 +118,7 @@ std::vector<std::string> WithPrefixAsDeclared(const CLI::App& app, std::vector<s
     // `export /shop/ out` and `apply config/*` must stay errors.
     if (takes_value && plain.size() == count_arguments(false) + 1) {
       std::string& last = line[plain.back()];
-      std::error_code ignored;
-      const bool has_folder = command->get_option_no_throw("folder") == nullptr ||
-                              std::filesystem::is_directory(line[plain.front()], ignored);
-      if (has_folder && last.ends_with('/') && !std::filesystem::exists(last, ignored))
+      if (last.starts_with('/') && last.ends_with('/') && !line[plain.front()].starts_with('/'))
         last.insert(0, "--prefix=");
     }
     return line;

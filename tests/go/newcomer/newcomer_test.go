@@ -102,7 +102,7 @@ func TestErrorsNameAMissingQuorumOrClusterOnce(t *testing.T) {
 		{"apply", rig.Folder(t, rig.Files{"a": "1"}), "--prefix=/shop/"}}
 	says := func(command []string) string { return r.Says(1, append(command, "--command-timeout=1s")...) }
 	for _, command := range commands {
-		must.Happen(t, command[0]+" names the leader", func() bool { return strings.Contains(says(command), "the cluster has no leader") })
+		must.Happen(t, command[0]+" names the leader", func() bool { return strings.Contains(says(command), "have no leader") })
 	}
 	must.Succeed(t, r.Member(0).Kill9())
 	for _, command := range commands {

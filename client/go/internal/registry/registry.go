@@ -9,6 +9,7 @@ package registry
 import (
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
@@ -17,13 +18,11 @@ import (
 var Files, Types = choose()
 
 func choose() (*protoregistry.Files, *protoregistry.Types) {
-	build, _ := debug.ReadBuildInfo()
-	has := func(path string) bool {
-		return build != nil && slices.ContainsFunc(build.Deps, func(one *debug.Module) bool { return one.Path == path })
+	build, ok := debug.ReadBuildInfo()
+	isEtcd := func(one *debug.Module) bool { return one.Path == "go.etcd.io/etcd/api/v3" }
+	// go test records no modules, so a test may contain etcd's.
+	if ok && (slices.ContainsFunc(build.Deps, isEtcd) || strings.HasSuffix(build.Path, ".test")) {
+		return new(protoregistry.Files), new(protoregistry.Types)
 	}
-	// Some builds record no modules at all.
-	if has("google.golang.org/protobuf") && !has("go.etcd.io/etcd/api/v3") {
-		return protoregistry.GlobalFiles, protoregistry.GlobalTypes
-	}
-	return new(protoregistry.Files), new(protoregistry.Types)
+	return protoregistry.GlobalFiles, protoregistry.GlobalTypes
 }

@@ -52,6 +52,7 @@ TEST(DatumctlArguments, EachCommandTakesEachSpellingOfAPrefix) {
     }
   }
   EXPECT_EQ(Parsed({"apply", ".", "/shop/"}).keys.prefix, "/shop/");
+  EXPECT_EQ(Parsed({"export", "new", "/tmp/"}).keys.prefix, "/tmp/");
   EXPECT_FALSE(Parsed({"get", "k", "--prefix=false"}).get.prefix);
 }
 

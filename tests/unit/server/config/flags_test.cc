@@ -188,6 +188,8 @@ TEST_F(ConfigFileFlagTest, TheFileReplacesFlagsAndEnvironment) {
 TEST_F(ConfigFileFlagTest, ConfigNamesTheFileIfThatExists) {
   EXPECT_EQ(Parse({"--config=" + path_})->config.name, "f");
   EXPECT_EQ(Parse({"--config", path_})->config.name, "f");
+  EXPECT_EQ(Parse({"--name=a", "--config=" + path_})->config.name, "a");
+  EXPECT_EQ(Parse({"--config=" + path_}, {{"ETCD_NAME", "e"}})->config.name, "e");
   EXPECT_EQ(Parse({"--config=" + path_ + ".missing", "--name=a"})->config.name, "a");
   EXPECT_EQ(Parse({"--config", "--name=a"})->config.name, "a");
 }
