@@ -39,13 +39,13 @@ abseil_libraries(
 
 npm_modules(
     name = "console_modules",
-    lock = "//server/console/web:package-lock.json",
-    package = "//server/console/web:package.json",
+    lock = "//server/features/console/web:package-lock.json",
+    package = "//server/features/console/web:package.json",
 )
 
 npm_modules(
     name = "console_test_modules",
     dev = True,
-    lock = "//server/console/web:package-lock.json",
-    package = "//server/console/web:package.json",
+    lock = "//server/features/console/web:package-lock.json",
+    package = "//server/features/console/web:package.json",
 )

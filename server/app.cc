@@ -17,8 +17,6 @@
 #include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
 #include "server/config/flags.h"
-#include "server/console/assets.h"
-#include "server/console/page.h"
 #include "server/disk/newer_data.h"
 #include "server/inspect_port.h"
 #include "server/joining_port.h"
@@ -27,55 +25,17 @@
 #include "server/parts/metrics_parts.h"
 #include "server/start/host/dry_run.h"
 #include "server/start/host/start.h"
-#include "server/takeover/preparation.h"
-#include "server/takeover/standings.h"
+#include "server/start/takeover/preparation.h"
+#include "server/start/takeover/standings.h"
 
 namespace server {
 namespace {
 
-std::vector<std::string> TicketSecretsOf(const LocalMember& member) {
-  // Older members seal and open without a secret.
-  std::vector<std::string> secrets = {OwnBuild(false).secret, ""};
-  if (member.storage->machine->format() < store::kFormatOfTicketSecrets)
-    secrets[0].swap(secrets[1]);
-  for (const auto& [id, traffic] : member.peers.traffic()) {
-    if (const auto build = member.peers.BuildOf(id)) secrets.push_back(build->secret);
-  }
-  return secrets;
-}
-
 // When the server stops, open calls may take this long to end.
 constexpr base::Duration kStopGrace = std::chrono::seconds(1);
 constexpr base::Duration kDrainPatience = std::chrono::milliseconds(250);
-// Those of a standby only read, and a promotion may be waiting.
+// The calls of a standby only read, and a promotion may be waiting.
 constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
-
-std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls,
-                                         const Tokens* tokens) {
-  if (member->config.nacos_listen_urls.empty()) return nullptr;
-  // Half, because clients log in again late, and one refusal silences them for a minute.
-  const base::Duration ttl = tokens == nullptr ? std::chrono::minutes(1) : tokens->lifetime() / 2;
-  auto face = std::make_unique<nacos::Face>(nacos::Face::Parts{
-      .gate = &calls->gate,
-      .state = &member->state,
-      .clock = &member->clock,
-      .methods = &calls->registry,
-      .run_long = [calls](const std::string& peer,
-                          auto job) { calls->long_work.Post(peer, std::move(job)); },
-      .token_ttl = std::chrono::ceil<std::chrono::seconds>(ttl),
-      .secrets = [member] { return TicketSecretsOf(*member); },
-      .check_open = [calls] { return calls->CheckOpen(); },
-      .leases = &member->leases,
-      .members = SurveyPartsOf(member),
-      .cache_bytes = member->config.queue_bytes,
-      .probe_networks = member->config.nacos_probe_networks,
-      .space = {static_cast<int64_t>(member->config.quota_backend_bytes),
-                !member->config.auto_compaction_retention.empty()}});
-  member->Observe({.on_commit = std::bind_front(&nacos::Face::OnCommit, face.get()),
-                   .on_installed = std::bind_front(&nacos::Face::OnInstalled, face.get())});
-  calls->AddCheck([checked = face.get()] { checked->Check(); });
-  return face;
-}
 
 HealthSources ProbesOf(LocalMember* member, const HistoryWatch* history) {
   HealthSources sources = HealthOf(&member->replica, &member->state, &member->clock,
@@ -96,8 +56,6 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       services_(&member_, &calls_),
       archiving_(&member_, &calls_, std::move(archive),
                  std::bind_front(signals.restart, base::Duration::zero())),
-      nacos_(NacosFaceOf(&member_, &calls_, tokens.get())),
-      reports_(&member_, &calls_, &services_, nacos_.get()),
       auto_membership_(AutoMembership::Of(&member_)),
       history_({&member_, &calls_.gate, [this] { return services_.format_raises_soon(); },
                 std::bind_front(signals.restart, base::Duration::zero())},
@@ -107,7 +65,8 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
                &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
               config.enable_grpc_gateway ? &gateway_ : nullptr),
-      announcer_(&member_, &calls_, &services_, std::move(signals.ready)) {
+      announcer_(&member_, &calls_, &services_, &features_, std::move(signals.ready)) {
+  features_ = MakeFeatures({&member_, &calls_, &services_, &router_, tokens.get()});
   // The parts have taken what they need of it, and the log's tail can be large.
   member_.storage->start = {};
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
@@ -124,23 +83,14 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   ServerMetrics::Parts measured =
       MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_);
   measured.history_conflict = [this] { return history_.hears_rival(); };
-  measured.applications = [this] { return reports_.applications().counts(); };
-  if (nacos_ != nullptr) {
-    measured.registry = [this] {
-      nacos::Face::Counts counts = nacos_->counts();
-      return ServerMetrics::Registry{counts.services, std::move(counts.instances),
-                                     std::move(counts.probes)};
-    };
-  }
+  measured.write_features = [this](MetricsPage* page) {
+    for (const auto& feature : features_) feature->WriteMetrics(page);
+  };
   member_.metrics.Serve(std::move(measured));
   router_.Add("/metrics", {Port::kClient, Port::kMetrics}, Router::Methods::kAny,
               calls_.long_work.TakePage(member_.metrics.Handler()));
   router_.Add("/debug/vars", {Port::kClient}, Router::Methods::kGet,
               DebugVarsHandler(&member_.replica));
-  if (config.console != "off") {
-    router_.Add(std::string(kConsolePath), {Port::kClient}, Router::Methods::kAny,
-                ConsolePage(config, ConsoleAssets()));
-  }
 }
 
 absl::StatusOr<std::unique_ptr<App>> App::Start(Config config, Signals signals,
@@ -238,16 +188,15 @@ absl::Status App::StartArchiving(const std::function<bool()>& stop_asked) {
 absl::Status App::StartParts(Listeners::Reserved reserved) {
   // The ports open first, because a member that cannot be reached must not start elections.
   RETURN_IF_ERROR(
-      listeners_.Open(&member_, &calls_.registry, router_, nacos_.get(), std::move(reserved)));
+      listeners_.Open(&member_, &calls_.registry, router_, features_, std::move(reserved)));
   if (!member_.config.IsStandby()) member_.Start();
   const Config& config = member_.config;
   LOG(INFO) << "listening member=" << config.name
             << " client_urls=" << absl::StrJoin(config.listen_client_urls, ",")
             << " peer_urls=" << absl::StrJoin(config.listen_peer_urls, ",");
-  LogConsoleUrl(config);
   calls_.Start();
   services_.Start();
-  reports_.Start();
+  for (const auto& feature : features_) feature->Start();
   announcer_.Start();
   history_.Start();
   if (auto_membership_ != nullptr) auto_membership_->Start();
@@ -277,10 +226,9 @@ void App::Stop() {
   announcer_.Stop();
   history_.Stop();
   if (auto_membership_ != nullptr) auto_membership_->Stop();
-  reports_.BeginStop();
   services_.BeginStop();
   calls_.BeginStop();
-  if (nacos_ != nullptr) nacos_->BeginStop();
+  for (size_t i = features_.size(); i-- > 0;) features_[i]->BeginStop();
   member_.BeginStop();
 
   listeners_.Close(&member_, is_standby ? kStandbyStopGrace : kStopGrace, [&] {
@@ -290,8 +238,7 @@ void App::Stop() {
   announcer_.Join();
   history_.Join();
   if (auto_membership_ != nullptr) auto_membership_->Join();
-  reports_.FinishStop();
-  if (nacos_ != nullptr) nacos_->FinishStop();
+  for (size_t i = features_.size(); i-- > 0;) features_[i]->FinishStop();
   calls_.FinishStop();
   services_.FinishStop();
   member_.FinishStop();

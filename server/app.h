@@ -3,7 +3,7 @@
 // app.h: one member of a cluster, from its start to its end.
 //
 // App is the list of the server's parts. Each part uses only those before it, and owns its threads.
-// A new protocol for clients is one more part, which calls the methods of ClientCalls.
+// Everything beyond the key-value store attaches as a Feature.
 
 #pragma once
 
@@ -17,12 +17,11 @@
 #include "server/http/gateway.h"
 #include "server/http/health.h"
 #include "server/http/router.h"
-#include "server/nacos/face.h"
 #include "server/parts/announcer.h"
 #include "server/parts/archiving.h"
 #include "server/parts/auto_membership.h"
 #include "server/parts/client_calls.h"
-#include "server/parts/console_reports.h"
+#include "server/parts/feature.h"
 #include "server/parts/history_watch.h"
 #include "server/parts/listeners.h"
 #include "server/parts/local_member.h"
@@ -80,9 +79,7 @@ class App {
   ClientCalls calls_;
   Services services_;
   Archiving archiving_;
-  // Null without --nacos-listen-urls.
-  const std::unique_ptr<nacos::Face> nacos_;
-  ConsoleReports reports_;
+  Features features_;
   // Null without --auto-members.
   const std::unique_ptr<AutoMembership> auto_membership_;
   HistoryWatch history_;

@@ -27,6 +27,7 @@
 #include "base/version.h"
 #include "glog/logging.h"
 #include "server/app.h"
+#include "server/auth/root_password/root_keeper.h"
 #include "server/config/flags.h"
 #include "server/config/machine.h"
 #include "server/config/same_address.h"
@@ -34,9 +35,8 @@
 #include "server/disk/data_dir.h"
 #include "server/log/logger.h"
 #include "server/members/shrink.h"
-#include "server/root_password/root_keeper.h"
 #include "server/service_manager.h"
-#include "server/takeover/preparation.h"
+#include "server/start/takeover/preparation.h"
 
 // It exists only in a build with ASan.
 extern "C" __attribute__((weak)) void __lsan_do_leak_check();

@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "server/auth/root_password/required_auth.h"
 #include "server/calls/decoded_memory.h"
 #include "server/calls/send_away.h"
-#include "server/root_password/required_auth.h"
 
 namespace server {
 

@@ -95,7 +95,7 @@ struct Config {
   std::string data_dir;
   // True if --data-dir was not given.
   bool data_dir_is_default = false;
-  // "on" or "off". See server/takeover/takeover.h.
+  // "on" or "off". See server/start/takeover/takeover.h.
   std::string takeover = "on";
   // Where etcd has kept its log, if not in the data directory.
   std::string wal_dir;
@@ -221,7 +221,7 @@ struct Config {
 
   // Serves /v3/... as JSON.
   bool enable_grpc_gateway = true;
-  // "on", "read" or "off". See server/console/page.h.
+  // "on", "read" or "off". See server/features/console/page.h.
   std::string console = "on";
   std::string console_label;
   std::string console_color = "blue";

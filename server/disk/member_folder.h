@@ -24,7 +24,7 @@
 namespace server {
 
 inline constexpr char kMemberMark[] = "member-mark";
-// See server/takeover/takeover.h.
+// See server/start/takeover/takeover.h.
 inline constexpr char kVoteFile[] = "takeover";
 
 struct MemberFolder {

@@ -21,7 +21,7 @@ struct PeerBuild {
   base::Format newest_format = base::kUnstatedFormat;
   // This process has formed the cluster, or is the first one on a restored directory.
   bool began_cluster = false;
-  // Drawn by each process, and never stored (server/nacos/tickets.h).
+  // Drawn by each process, and never stored (server/features/nacos/tickets.h).
   std::string secret;
 };
 

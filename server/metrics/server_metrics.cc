@@ -13,7 +13,6 @@
 #include "server/config/flags.h"
 #include "server/http/respond.h"
 #include "server/metrics/archive_metrics.h"
-#include "server/metrics/policy_metrics.h"
 #include "server/metrics/process_metrics.h"
 #include "store/format/datum.h"
 #include "store/kv/lease.h"
@@ -79,15 +78,7 @@ MetricsPage ServerMetrics::Page() const {
   page.Gauge("datum_history_conflict",
              "1 if this member or a peer does not serve, because their histories differ.")
       .Add(parts_.history_conflict && parts_.history_conflict() ? 1 : 0);
-  MetricsPage::Metric applications =
-      page.Gauge("datum_applications",
-                 "The applications that report to this member, by their `state`: current, lagging, "
-                 "needs_restart, refusing or unknown.");
-  if (parts_.applications) {
-    for (const auto& [state, count] : parts_.applications())
-      applications.Add(static_cast<double>(count), {{"state", state}});
-  }
-  WriteRegistry(&page);
+  if (parts_.write_features) parts_.write_features(&page);
   received_snapshots_.WriteTo(&page);
   WriteLeases(&page);
   WriteLimits(&page);
@@ -163,7 +154,6 @@ void ServerMetrics::WriteState(MetricsPage* page) const {
       "datum_retained_bytes", "The part of the store's size that retention rules keep.");
   if (parts_.machine != nullptr)
     retained.Add(static_cast<double>(parts_.machine->retained_bytes()));
-  AddPolicyMetrics(parts_.machine, page);
   MetricsPage::Metric auth =
       page->Gauge("etcd_debugging_auth_revision",
                   "How often users, roles or authentication have changed, plus 1.");
@@ -314,22 +304,6 @@ void ServerMetrics::WritePeers(MetricsPage* page) const {
     active.Add(parts_.peers->ConnectedSince(id).has_value(),
                {{"Local", base::Hex(member_id_)}, {"Remote", base::Hex(id)}});
   }
-}
-
-void ServerMetrics::WriteRegistry(MetricsPage* page) const {
-  const Registry registry = parts_.registry ? parts_.registry() : Registry();
-  MetricsPage::Metric services = page->Gauge("datum_nacos_services", "Nacos's services.");
-  if (parts_.registry) services.Add(static_cast<double>(registry.services));
-  MetricsPage::Metric instances = page->Gauge(
-      "datum_nacos_instances",
-      "The instances of all services, by their `state`: healthy, unhealthy or offline.");
-  for (const auto& [state, count] : registry.instances)
-    instances.Add(static_cast<double>(count), {{"state", state}});
-  MetricsPage::Metric probes =
-      page->Counter("datum_nacos_probes_total",
-                    "This member's probes of instances, by their `result`: passed or failed.");
-  for (const auto& [result, count] : registry.probes)
-    probes.Add(static_cast<double>(count), {{"result", result}});
 }
 
 void ServerMetrics::WriteLeases(MetricsPage* page) const {

@@ -70,14 +70,6 @@ class ServerMetrics {
     size_t keys = 0;
     uint64_t failures = 0;
   };
-  // Nacos's services.
-  struct Registry {
-    int64_t services = 0;
-    // By their state.
-    std::map<std::string, int64_t> instances;
-    // By their result.
-    std::map<std::string, int64_t> probes;
-  };
   // The sources of the values that are read when the page is requested. All must outlive this
   // object. Null pointers and empty functions leave out their metrics. The functions must not
   // block.
@@ -104,9 +96,7 @@ class ServerMetrics {
     std::function<std::vector<Issuer>()> issuers;
     // This member or one of its peers does not serve, because their histories differ.
     std::function<bool()> history_conflict;
-    // By their state.
-    std::function<std::map<std::string, int64_t>()> applications;
-    std::function<Registry()> registry;
+    std::function<void(MetricsPage*)> write_features;
   };
 
   struct Options {
@@ -145,7 +135,6 @@ class ServerMetrics {
   void WriteWatches(MetricsPage* page) const;
   void WritePeers(MetricsPage* page) const;
   void WriteHealth(MetricsPage* page) const;
-  void WriteRegistry(MetricsPage* page) const;
   void WriteLeases(MetricsPage* page) const;
   void WriteLimits(MetricsPage* page) const;
   void WriteCompactions(MetricsPage* page) const;

@@ -13,7 +13,6 @@
 #include "base/utf8.h"
 #include "glog/logging.h"
 #include "proto/etcd/raft_internal.pb.h"
-#include "server/console/page.h"
 #include "server/log/logger.h"
 #include "server/replica/ancestry_change.h"
 
@@ -97,13 +96,12 @@ void Announcer::ReportReady() {
   LOG(INFO) << "serving client traffic urls="
             << absl::StrJoin(member_->config.listen_client_urls, ",");
   if (isatty(STDERR_FILENO) == 1) {
-    const bool has_console = config.console != "off" && config.enable_grpc_gateway;
-    const std::string console = has_console ? ConsoleUrl(config) : "";
+    std::string greetings;
+    for (const auto& feature : *features_) greetings += feature->Greeting();
     SayOnStderr(absl::StrCat("\nMember ", base::Printable(config.name), " is ready.",
                              "\n  Store:    ", is_new ? "new" : "existing", ", in ",
-                             base::Printable(path), "\n  Keys:     ", keys,
-                             "\n  Clients:  ", absl::StrJoin(config.listen_client_urls, ", "),
-                             console.empty() ? "" : "\n  Console:  ", console, "\n"));
+                             base::Printable(path), "\n  Keys:     ", keys, "\n  Clients:  ",
+                             absl::StrJoin(config.listen_client_urls, ", "), "\n", greetings));
   }
   if (ready_) ready_();
 }

@@ -12,6 +12,7 @@
 
 #include "base/worker.h"
 #include "server/parts/client_calls.h"
+#include "server/parts/feature.h"
 #include "server/parts/local_member.h"
 #include "server/parts/services.h"
 
@@ -20,9 +21,13 @@ namespace server {
 class Announcer {
  public:
   // All must outlive this object. `ready` may be empty.
-  Announcer(LocalMember* member, ClientCalls* calls, Services* services,
+  Announcer(LocalMember* member, ClientCalls* calls, Services* services, const Features* features,
             std::function<void()> ready)
-      : member_(member), calls_(calls), services_(services), ready_(std::move(ready)) {}
+      : member_(member),
+        calls_(calls),
+        services_(services),
+        features_(features),
+        ready_(std::move(ready)) {}
 
   void Start();
   void Stop() { worker_.Stop(); }
@@ -38,6 +43,7 @@ class Announcer {
   LocalMember* const member_;
   ClientCalls* const calls_;
   Services* const services_;
+  const Features* const features_;
   const std::function<void()> ready_;
   base::Worker worker_;
 };

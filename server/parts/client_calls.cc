@@ -7,8 +7,8 @@
 #include "base/calendar.h"
 #include "rpc/grpc/reflection.h"
 #include "server/app_options.h"
+#include "server/auth/root_password/required_auth.h"
 #include "server/calls/call_path.h"
-#include "server/root_password/required_auth.h"
 
 namespace server {
 namespace {

@@ -19,6 +19,7 @@
 #include "server/audit/audit_trail.h"
 #include "server/auth/authenticator.h"
 #include "server/auth/oidc/single_sign_on.h"
+#include "server/auth/root_password/root_keeper.h"
 #include "server/auth/token_reporter.h"
 #include "server/calls/long_work.h"
 #include "server/limits/request_limits.h"
@@ -28,7 +29,6 @@
 #include "server/parts/local_member.h"
 #include "server/replica/gate.h"
 #include "server/replica/space_gate.h"
-#include "server/root_password/root_keeper.h"
 
 namespace server {
 

@@ -98,16 +98,6 @@ rpc::ServerOptions ClientOptions(const Config& config, const TlsContexts& tls, c
   return options;
 }
 
-std::vector<std::string> NacosGrpcUrls(const Config& config) {
-  std::vector<std::string> urls;
-  for (const std::string& url : config.nacos_listen_urls) {
-    const HostPort parsed = ParseUrl(url).value();
-    urls.push_back(absl::StrCat(parsed.has_tls() ? "https://" : "http://", parsed.host, ":",
-                                parsed.port + kNacosGrpcOffset));
-  }
-  return urls;
-}
-
 void LogRoutes(const char* name, Port port, const Router& router, const MethodRegistry& registry) {
   for (const std::string& path : router.PathsOf(port)) {
     VLOG(1) << "serves route port=" << name << " path=" << path;
@@ -133,7 +123,7 @@ Listeners::Reserved Listeners::Reserve(const Config& config, const TlsContexts& 
 }
 
 absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_methods,
-                             const Router& router, const nacos::Face* nacos, Reserved reserved) {
+                             const Router& router, const Features& features, Reserved reserved) {
   const Config& config = member->config;
   member->peer_registry.Wrap(ClaimDecodedRequests);
   ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
@@ -146,25 +136,9 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
   // Long enough for an election, and shorter than etcdctl's --dial-timeout.
   options.first_hold =
       std::min<base::Duration>(3 * config.election_timeout, std::chrono::milliseconds(1500));
-  const std::vector<std::string> nacos_grpc_urls = NacosGrpcUrls(config);
-  if (nacos != nullptr) {
-    for (rpc::ServerAddress& address :
-         AddressesOf(config.nacos_listen_urls, member->tls.for_clients,
-                     router.ForKnownHosts(nacos->http()))) {
-      address.grpc = false;
-      options.addresses.push_back(std::move(address));
-    }
-    for (rpc::ServerAddress& address :
-         AddressesOf(nacos_grpc_urls, member->tls.for_clients, nullptr)) {
-      address.registry = &nacos->grpc();
-      options.addresses.push_back(std::move(address));
-    }
-  }
+  for (const auto& feature : features) feature->AddPorts(&options.addresses);
   ASSIGN_OR_RETURN(for_clients_,
                    rpc::Server::Start(options, &client_methods->handlers(), &member->clock));
-  LOG_IF(INFO, nacos != nullptr) << "serving nacos clients http_urls="
-                                 << absl::StrJoin(config.nacos_listen_urls, ",")
-                                 << " grpc_urls=" << absl::StrJoin(nacos_grpc_urls, ",");
   open_ = true;
   LogMethods("client", client_methods->handlers());
   LogMethods("peer", member->peer_registry);

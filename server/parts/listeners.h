@@ -16,7 +16,7 @@
 #include "rpc/server/server.h"
 #include "server/http/router.h"
 #include "server/methods/method_registry.h"
-#include "server/nacos/face.h"
+#include "server/parts/feature.h"
 #include "server/parts/local_member.h"
 
 namespace server {
@@ -27,9 +27,9 @@ class Listeners {
   using Reserved = std::shared_ptr<rpc::Acceptor>;
   static Reserved Reserve(const Config& config, const TlsContexts& tls);
 
-  // All arguments must outlive Close. `nacos` may be null. Errors: those of rpc::Server::Start.
+  // All arguments must outlive Close. Errors: those of rpc::Server::Start.
   absl::Status Open(LocalMember* member, const MethodRegistry* client_methods, const Router& router,
-                    const nacos::Face* nacos, Reserved reserved);
+                    const Features& features, Reserved reserved);
   // See rpc::Server::Drain.
   void Drain(base::Duration patience);
   // Lets the calls of clients end for `grace`, and then stops the node of `member`.

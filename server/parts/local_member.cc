@@ -355,6 +355,20 @@ void LocalMember::FinishStop() {
   if (space.room() != raft::DiskRoom::kFull) storage->machine->Flush();
 }
 
+Survey::Parts LocalMember::SurveyParts() {
+  const PeerIdentity& identity = peers.identity();
+  return {.state = &state,
+          .book = &book,
+          .peers = &peers,
+          .dialer = &dialer,
+          .peer_registry = &peer_registry,
+          .clock = &clock,
+          .self = {.id = identity.self,
+                   .name = config.name,
+                   .peer_urls = identity.peer_urls,
+                   .client_urls = config.advertise_client_urls}};
+}
+
 std::function<int64_t()> LocalMember::CalendarMs() const {
   return [this] { return cluster_time.TimeOfChange(base::CalendarMs()); };
 }

@@ -35,6 +35,7 @@
 #include "server/members/peer_transport.h"
 #include "server/members/snapshot_receiver.h"
 #include "server/members/snapshot_sender.h"
+#include "server/members/survey.h"
 #include "server/metrics/server_metrics.h"
 #include "server/replica/compaction_waiters.h"
 #include "server/replica/configuration_changer.h"
@@ -79,6 +80,8 @@ class LocalMember {
 
   // A function that returns the time for a change. It may be called on any thread.
   std::function<int64_t()> CalendarMs() const;
+  // What a survey needs to ask all members.
+  Survey::Parts SurveyParts();
 
   const Config config;
   const base::SystemClock clock;

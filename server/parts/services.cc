@@ -59,7 +59,7 @@ ClusterFormat::Parts FormatPartsOf(LocalMember* member, const Gate* gate) {
           .membership = [member] { return member->state.membership(); },
           .directory_format =
               [member] {
-                // That of a standby only keeps older releases out.
+                // A standby raises its directory only to keep older releases out.
                 const Storage& storage = *member->storage;
                 return member->config.IsStandby() ? storage.machine->format()
                                                   : storage.directory->format();
@@ -108,9 +108,6 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
-      // A slow policy holds one thread. CheckQueue bounds the jobs, and CheckMemory their trees.
-      value_checks_("value checks", 8, SIZE_MAX),
-      dry_runs_("dry runs", 4, SIZE_MAX),
       kv_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
           &member->compactions, static_cast<int>(member->config.max_txn_ops), large_reads_.Poster(),
           AnswerFilesOf(*member)),
@@ -130,16 +127,6 @@ Services::Services(LocalMember* member, ClientCalls* calls)
       elections_(&session_queue_, &calls->answer_memory),
       members_(&calls->gate, &member->state, &member->changer, ClusterOptionsOf(member)),
       limits_(&calls->gate, &member->state, hashes_.Poster()),
-      configuration_(&calls->gate, &calls->space_gate, &member->state, &calls->answer_memory,
-                     large_reads_.Poster()),
-      browse_(&calls->gate, &member->state, &calls->answer_memory, large_reads_.Poster()),
-      retention_(&calls->gate, &member->state, &member->quota, ThreadsOf(large_reads_.Poster())),
-      retention_keeper_(&calls->gate, &member->state, &member->quota),
-      time_keeper_(&calls->gate, &member->state, member->config.data_dir + "/log/calendar"),
-      policies_(&calls->gate, &calls->space_gate, &member->quota, &member->state,
-                &calls->answer_memory,
-                {large_reads_.Poster(), value_checks_.Poster(), dry_runs_.Poster()},
-                member->config.memory_bytes),
       formats_(FormatPartsOf(member, &calls->gate), member->storage->began_cluster),
       scheduled_backups_(ScheduledBackupsOf(member)) {
   MethodRegistry* const registry = &calls->registry;
@@ -154,16 +141,11 @@ Services::Services(LocalMember* member, ClientCalls* calls)
   members_.Register(registry);
   auth_.Register(registry);
   limits_.Register(registry);
-  configuration_.Register(registry);
-  browse_.Register(registry);
-  retention_.Register(registry);
-  policies_.Register(registry);
   formats_.Register(registry);
   registry->AddService({kHealthCheck, kHealthWatch},
                        [this](rpc::Registry* handlers) { health_.Register(handlers); });
   member->Observe({.on_commit = [this](auto batch) { waiters_.OnCommit(batch); },
                    .on_installed = [this] { waiters_.WakeAll(); }});
-  calls->AddCheck([this] { policies_.expiry().Step(); });
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
   calls->AddCheck([this] {
     // No key changes here, so they would wait for ever.
@@ -185,11 +167,6 @@ void Services::UpdateHealth() {
 void Services::Start() {
   if (!is_standby_) formats_.Start(&member_->clock);
   if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
-  retention_worker_.Repeat("retention", [this] {
-    retention_.EndWaits();
-    time_keeper_.Step();
-    return retention_keeper_.Step();
-  });
 }
 
 void Services::BeginStop() {
@@ -203,15 +180,10 @@ void Services::BeginStop() {
 
 void Services::FinishStop() {
   hashes_.Stop();
-  value_checks_.Stop();
-  dry_runs_.Stop();
   large_reads_.Stop();
   backup_threads_.Stop();
   formats_.Join();
   if (scheduled_backups_ != nullptr) scheduled_backups_->Join();
-  // Only now, because it ends the calls that wait.
-  retention_worker_.Stop();
-  retention_worker_.Join();
 }
 
 }  // namespace server

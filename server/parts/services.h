@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// services.h: the gRPC services for clients, etcd's and our own, and the threads for their long
-// work.
+// services.h: the store's gRPC services for clients, and the threads for their long work.
 //
 // Threads: its functions from the thread that starts and stops the server, unless they say
 //          otherwise.
@@ -12,7 +11,6 @@
 #include <memory>
 
 #include "base/thread_pool.h"
-#include "base/worker.h"
 #include "rpc/grpc/health.h"
 #include "server/api/auth_service.h"
 #include "server/api/backup_service.h"
@@ -27,16 +25,10 @@
 #include "server/api/session_queue.h"
 #include "server/api/watch_service.h"
 #include "server/backups/scheduled_backups.h"
-#include "server/configuration/configuration_service.h"
-#include "server/configuration/retention_keeper.h"
-#include "server/configuration/retention_service.h"
-#include "server/configuration/time_keeper.h"
-#include "server/console/browse_service.h"
 #include "server/limits/limit_service.h"
 #include "server/members/cluster_format.h"
 #include "server/parts/client_calls.h"
 #include "server/parts/local_member.h"
-#include "server/policy/policies.h"
 
 namespace server {
 
@@ -56,7 +48,8 @@ class Services {
   void ReportServing();
   // Null without --backup-dir. Threads: any.
   const ScheduledBackups* scheduled_backups() const { return scheduled_backups_.get(); }
-  policy::Policies& policies() { return policies_; }
+  // Runs a job on a thread that small reads do not wait for.
+  auto large_reads() { return large_reads_.Poster(); }
 
  private:
   void UpdateHealth();
@@ -67,8 +60,6 @@ class Services {
   base::ThreadPool hashes_;
   base::ThreadPool large_reads_;
   base::ThreadPool backup_threads_;
-  base::ThreadPool value_checks_;
-  base::ThreadPool dry_runs_;
   KvService kv_;
   RangeStreamService range_streams_;
   WatchService watches_;
@@ -82,16 +73,9 @@ class Services {
   ElectionService elections_;
   ClusterService members_;
   LimitService limits_;
-  ConfigurationService configuration_;
-  BrowseService browse_;
-  RetentionService retention_;
-  RetentionKeeper retention_keeper_;
-  TimeKeeper time_keeper_;
-  policy::Policies policies_;
   ClusterFormat formats_;
   rpc::HealthService health_;
   std::atomic<bool> has_served_ = false;
-  base::Worker retention_worker_;
   const std::unique_ptr<ScheduledBackups> scheduled_backups_;
 };
 

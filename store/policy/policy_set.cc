@@ -23,7 +23,7 @@ std::string NameOfPolicy(const Policy& policy) {
 }
 
 std::string_view GoverningKey(std::string_view key) {
-  // See server/nacos/layout.h.
+  // See common/nacos/layout.h.
   return key.starts_with("/nacos/config/") ? key.substr(0, key.find('+')) : key;
 }
 

@@ -11,12 +11,12 @@ import {
   fromUrl,
   shown,
   toUrl,
-} from "../../server/console/web/src/data/bytes";
-import { readArchive } from "../../server/console/web/src/data/archive";
-import { ignoredBy } from "../../server/console/web/src/data/ignored";
-import { covers, oneKey, prefixOf, withPrefix } from "../../server/console/web/src/data/range";
-import { editorText, merge, valueOf } from "../../server/console/web/src/data/text";
-import { CHINESE } from "../../server/console/web/src/language/chinese";
+} from "../../server/features/console/web/src/data/bytes";
+import { readArchive } from "../../server/features/console/web/src/data/archive";
+import { ignoredBy } from "../../server/features/console/web/src/data/ignored";
+import { covers, oneKey, prefixOf, withPrefix } from "../../server/features/console/web/src/data/range";
+import { editorText, merge, valueOf } from "../../server/features/console/web/src/data/text";
+import { CHINESE } from "../../server/features/console/web/src/language/chinese";
 
 Object.defineProperty(globalThis, "navigator", { value: { language: "en" } });
 

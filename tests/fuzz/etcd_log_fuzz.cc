@@ -25,8 +25,8 @@
 #include "absl/strings/str_format.h"
 #include "base/crc32c.h"
 #include "glog/logging.h"
-#include "server/takeover/etcd_command.h"
-#include "server/takeover/etcd_log.h"
+#include "server/start/takeover/etcd_command.h"
+#include "server/start/takeover/etcd_log.h"
 
 namespace server {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "common/when.h"
 #include "glog/logging.h"
-#include "server/moments/when.h"
 
 namespace client {
 namespace {
@@ -24,7 +24,7 @@ std::string Written(const Moment& moment) {
 }
 
 void CheckMoment(const std::string& text, absl::TimeZone zone) {
-  const absl::StatusOr<Moment> moment = server::ParseMoment(text, zone);
+  const absl::StatusOr<Moment> moment = common::ParseMoment(text, zone);
   if (!moment.ok()) {
     CHECK(absl::IsInvalidArgument(moment.status())) << moment.status();
   } else if (moment->moment_case() == Moment::MOMENT_NOT_SET) {
@@ -34,14 +34,14 @@ void CheckMoment(const std::string& text, absl::TimeZone zone) {
     // An offset can lead into a year with five digits.
     constexpr int64_t kYear10000Ms = 253'402'300'800'000;
     if (moment->time_ms() >= kYear10000Ms) return;
-    CHECK_EQ(Written(server::ParseMoment(Written(*moment), zone).value()), Written(*moment));
+    CHECK_EQ(Written(common::ParseMoment(Written(*moment), zone).value()), Written(*moment));
   }
 }
 
 void CheckAge(const std::string& text) {
-  const int64_t seconds = absl::ToInt64Seconds(server::ParseAge(text).value_or(absl::Seconds(1)));
+  const int64_t seconds = absl::ToInt64Seconds(common::ParseAge(text).value_or(absl::Seconds(1)));
   CHECK(seconds == 0 ||
-        server::ParseAge(server::FormatAge(seconds)).value() == absl::Seconds(seconds))
+        common::ParseAge(common::FormatAge(seconds)).value() == absl::Seconds(seconds))
       << seconds;
 }
 

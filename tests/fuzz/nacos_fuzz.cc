@@ -17,15 +17,15 @@
 
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
+#include "common/nacos/exports/archive.h"
+#include "common/nacos/exports/metadata.h"
+#include "common/nacos/exports/zip_file.h"
+#include "common/nacos/instance.h"
+#include "common/nacos/json.h"
+#include "common/nacos/layout.h"
 #include "glog/logging.h"
-#include "server/nacos/exports/archive.h"
-#include "server/nacos/exports/metadata.h"
-#include "server/nacos/exports/zip_file.h"
-#include "server/nacos/json.h"
-#include "server/nacos/layout.h"
-#include "server/nacos/naming/instance.h"
 
-namespace server::nacos {
+namespace nacos {
 namespace {
 
 std::pair<std::string, std::string> FirstLineAndRest(absl::string_view text) {
@@ -95,9 +95,9 @@ void Run(uint8_t parser, const std::string& input) {
 }
 
 }  // namespace
-}  // namespace server::nacos
+}  // namespace nacos
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
-  if (size > 0) server::nacos::Run(bytes[0], {reinterpret_cast<const char*>(bytes) + 1, size - 1});
+  if (size > 0) nacos::Run(bytes[0], {reinterpret_cast<const char*>(bytes) + 1, size - 1});
   return 0;
 }

@@ -17,12 +17,12 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
+#include "common/nacos/layout.h"
 #include "glog/logging.h"
-#include "server/nacos/forms.h"
-#include "server/nacos/layout.h"
-#include "server/nacos/long_poll.h"
+#include "server/features/nacos/forms.h"
+#include "server/features/nacos/long_poll.h"
 
-namespace server::nacos {
+namespace nacos {
 namespace {
 
 // The text of an error goes into responses and logs.
@@ -32,7 +32,7 @@ void CheckStatus(const absl::Status& parsed) {
 }
 
 void CheckForm(const std::string& input) {
-  Query parameters;
+  server::Query parameters;
   CheckStatus(AddForm(input, &parameters));
   CHECK_LE(parameters.size(), kParametersMax);
 
@@ -41,13 +41,13 @@ void CheckForm(const std::string& input) {
     absl::StrAppend(&form, "%", absl::Hex(byte, absl::kZeroPad2));
   parameters.clear();
   CHECK(AddForm(form, &parameters).ok());
-  CHECK((parameters == Query{{"content", input}}));
+  CHECK((parameters == server::Query{{"content", input}}));
 }
 
 void CheckParts(const std::string& input) {
   const std::pair<std::string, std::string> split = absl::StrSplit(input, absl::MaxSplits('\n', 1));
   const auto& [first_line, rest] = split;
-  Query parameters;
+  server::Query parameters;
   CheckStatus(AddParts(rest, first_line, &parameters));
   CHECK_LE(parameters.size(), kParametersMax);
 
@@ -58,7 +58,7 @@ void CheckParts(const std::string& input) {
                                         "\"; name=\"file\"\r\n\r\n", rest, "\r\n--B--\r\n");
   parameters.clear();
   CHECK(AddParts(body, "multipart/form-data; boundary=B", &parameters).ok());
-  CHECK((parameters == Query{{"file", rest}}));
+  CHECK((parameters == server::Query{{"file", rest}}));
 }
 
 void CheckListenList(const std::string& input) {
@@ -80,10 +80,10 @@ void CheckListenList(const std::string& input) {
 constexpr void (*kChecks[])(const std::string&) = {CheckForm, CheckParts, CheckListenList};
 
 }  // namespace
-}  // namespace server::nacos
+}  // namespace nacos
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
-  using server::nacos::kChecks;
+  using nacos::kChecks;
   if (size == 0) return 0;
   kChecks[bytes[0] % std::size(kChecks)]({reinterpret_cast<const char*>(bytes) + 1, size - 1});
   return 0;

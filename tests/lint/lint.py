@@ -19,7 +19,7 @@ import build_files
 COLUMNS_MAX = 100
 
 CODE_SUFFIXES = (".cc", ".h")
-OUR_FOLDERS = ("base", "raft", "store", "rpc", "server", "client")
+OUR_FOLDERS = ("base", "raft", "store", "rpc", "common", "server", "client")
 
 # (rule, prefixes of the include, allowed files, what to do instead)
 HOMES_OF_LIBRARIES = [

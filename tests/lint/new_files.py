@@ -26,7 +26,7 @@ RUFF_VERSION = "0.17.5"
 CHECKSTYLE_VERSION = "12.3.1"
 MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
-WEB = Path(__file__).resolve().parents[2] / "server/console/web"
+WEB = Path(__file__).resolve().parents[2] / "server/features/console/web"
 NPM_LOCK = threading.Lock()
 CHECKSTYLE_POM = f"""<project><modelVersion>4.0.0</modelVersion>
 <groupId>dev.datum</groupId><artifactId>lint</artifactId><version>1</version>

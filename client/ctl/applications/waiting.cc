@@ -18,18 +18,18 @@
 #include "client/ctl/applications/stages.h"
 #include "client/ctl/connection/busy.h"
 #include "client/ctl/text.h"
-#include "server/applications/verdicts.h"
+#include "common/verdicts.h"
 #include "store/policy/refusal.h"
 
 namespace client {
 namespace {
 
+using common::Verdicts;
 using datum::applications::Application;
 using datum::applications::ListResponse;
 using datum::applications::MemberApplications;
 using datum::policy::Outcome;
 using datum::policy::Verdict;
-using server::Verdicts;
 
 // A new leader begins a wait anew.
 constexpr absl::Duration kTimeForElection = absl::Seconds(15);
@@ -235,7 +235,7 @@ class Waiter {
   }
 
   // Returns true if the wait is over. A member that was silent may bring new prefixes.
-  absl::StatusOr<bool> Poll(Verdicts* verdicts, int64_t revision) {
+  absl::StatusOr<bool> Poll(common::Verdicts* verdicts, int64_t revision) {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
@@ -244,12 +244,12 @@ class Waiter {
     return verdicts->Take(listing, clock_.Now());
   }
 
-  Verdicts VerdictsOn(int64_t written) const {
-    Verdicts::Keys keys = earlier_;
+  common::Verdicts VerdictsOn(int64_t written) const {
+    common::Verdicts::Keys keys = earlier_;
     keys.insert(keys.end(), last_changes_.begin(), last_changes_.end());
     for (const std::string& key : plan_.Keys(Plan::kChanged)) keys.emplace_back(key, written);
-    Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written,
-                      clock_.Now());
+    common::Verdicts verdicts(std::move(keys), written == 0 ? plan_.present().revision : written,
+                              clock_.Now());
     verdicts.Take(listing_, clock_.Now());
     return verdicts;
   }
@@ -285,7 +285,7 @@ class Waiter {
   }
 
   absl::Status Await(int64_t written) {
-    Verdicts verdicts = VerdictsOn(written);
+    common::Verdicts verdicts = VerdictsOn(written);
     const int64_t revision = verdicts.Result().revision();
     absl::Status polled;
     const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
@@ -317,7 +317,7 @@ class Waiter {
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.
-  Verdicts::Keys earlier_;
+  common::Verdicts::Keys earlier_;
   int64_t deletes_until_ = 0;
   std::map<std::string, int64_t> last_changes_;
 };

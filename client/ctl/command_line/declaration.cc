@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "base/units.h"
 #include "base/utf8.h"
-#include "server/moments/when.h"
+#include "common/when.h"
 
 namespace client {
 namespace {
@@ -70,14 +70,14 @@ CLI::App* AddGroup(CLI::App* app, const std::string& name, const std::string& he
 
 CLI::Option* AddAge(CLI::App* app, const std::string& name, absl::Duration* age,
                     const std::string& help) {
-  const auto parse = [=](const std::string& text) { *age = OrThrow(name, server::ParseAge(text)); };
+  const auto parse = [=](const std::string& text) { *age = OrThrow(name, common::ParseAge(text)); };
   return app->add_option_function<std::string>(name, parse, help)->type_name("DURATION");
 }
 
 CLI::Option* AddWhen(CLI::App* app, const std::string& names, std::optional<Moment>* when,
                      const std::string& help) {
   const auto parse = [names, when](const std::string& text) {
-    *when = OrThrow(names, server::ParseLocalMoment(text));
+    *when = OrThrow(names, common::ParseLocalMoment(text));
   };
   if (app->get_footer().find(kWhenNote) == std::string::npos) AddNote(app, kWhenNote);
   return app->add_option_function<std::string>(names, parse, help)->type_name("WHEN");
@@ -88,7 +88,7 @@ void AddRevisionOrTime(CLI::App* app, const std::string& verb, int64_t* revision
   const auto parse = [revision, at](const std::string& text) {
     if (CLI::detail::lexical_cast(text, *revision)) return;
     *revision = 0;
-    *at = OrThrow("--rev", server::ParseLocalMoment(text));
+    *at = OrThrow("--rev", common::ParseLocalMoment(text));
   };
   CLI::Option* const rev = app->add_option_function<std::string>(
                                   "--rev", parse, verb + " at this revision; 0: the latest")

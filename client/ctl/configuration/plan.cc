@@ -15,7 +15,7 @@
 #include "client/ctl/json.h"
 #include "client/ctl/review/policies.h"
 #include "client/ctl/text.h"
-#include "server/rollback/planner.h"
+#include "common/rollback_planner.h"
 #include "store/policy/stages.h"
 
 namespace client {
@@ -283,7 +283,7 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   undo.set_undo(revision);
   datum::config::RollbackResponse planned;
   RETURN_IF_ERROR(
-      server::PlanRollback(undo, read, std::bind_front(LeaseLives, std::cref(client)), &planned));
+      common::PlanRollback(undo, read, std::bind_front(LeaseLives, std::cref(client)), &planned));
   for (const auto& step : planned.steps()) {
     if (step.edit().action() != Edit::CHECK) *inverse.add_edits() = step.edit();
   }

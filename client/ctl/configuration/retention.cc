@@ -13,7 +13,7 @@
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
-#include "server/moments/when.h"
+#include "common/when.h"
 
 namespace client {
 namespace {
@@ -80,7 +80,7 @@ void PrintRules(const RetentionResponse& response, OutputFormat format) {
   for (const datum::config::RetentionRule& rule : response.rules()) {
     rows.push_back({GoQuoted(rule.prefix()),
                     rule.versions() == 0 ? "-" : absl::StrCat(rule.versions()),
-                    rule.age_seconds() == 0 ? "-" : server::FormatAge(rule.age_seconds())});
+                    rule.age_seconds() == 0 ? "-" : common::FormatAge(rule.age_seconds())});
   }
   PrintList(format, response, {"PREFIX", "VERSIONS", "AGE"}, rows);
   std::cerr << "Retained history: " << SizeOf(response)
@@ -99,7 +99,7 @@ const RetentionRule* RuleFor(const std::string& prefix, const RetentionResponse&
 std::vector<std::string> FlagsOfRule(const RetentionRule& rule) {
   std::vector<std::string> flags;
   if (rule.versions() > 0) flags.push_back(absl::StrCat("--versions=", rule.versions()));
-  if (rule.age_seconds() > 0) flags.push_back("--age=" + server::FormatAge(rule.age_seconds()));
+  if (rule.age_seconds() > 0) flags.push_back("--age=" + common::FormatAge(rule.age_seconds()));
   return flags;
 }
 

@@ -14,7 +14,7 @@
 #include "client/ctl/progress.h"
 #include "client/ctl/text.h"
 #include "client/request.h"
-#include "server/rollback/planner.h"
+#include "common/rollback_planner.h"
 #include "store/policy/refusal.h"
 
 namespace client {
@@ -28,7 +28,7 @@ absl::StatusOr<RollbackResponse> PlanPage(const Client& client, const RollbackRe
   absl::StatusOr<RollbackResponse> page = client.PlanRollback(request);
   if (!absl::IsUnimplemented(page.status())) return page;
   // Servers before 0.4 lack the method.
-  RETURN_IF_ERROR(server::PlanRollback(request, std::bind_front(&Client::Read, &client),
+  RETURN_IF_ERROR(common::PlanRollback(request, std::bind_front(&Client::Read, &client),
                                        std::bind_front(LeaseLives, std::cref(client)),
                                        &page.emplace()));
   return page;

@@ -11,7 +11,7 @@ namespace client {
 namespace {
 
 using Instance = Registry::Instance;
-using server::nacos::kSourceMark;
+using nacos::kSourceMark;
 using ByAddress = std::map<std::string, Instance>;
 
 // Nacos's lists show a change only after a round or two.
@@ -36,9 +36,9 @@ Instance CopyOf(Instance instance, const std::string& source) {
   if (!instance.enabled) instance.metadata.emplace(kOfflineMark, "true");
   if (!instance.ephemeral) return instance;
   // Time to restart the mirror.
-  instance.metadata[server::nacos::kBeatTimeoutName] =
-      instance.metadata[server::nacos::kDeleteTimeoutName] = "60000";
-  instance.metadata.erase(server::nacos::kBeatIntervalName);
+  instance.metadata[nacos::kBeatTimeoutName] = instance.metadata[nacos::kDeleteTimeoutName] =
+      "60000";
+  instance.metadata.erase(nacos::kBeatIntervalName);
   return instance;
 }
 

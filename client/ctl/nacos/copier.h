@@ -30,7 +30,7 @@ struct KnownAddress {
   int other_weight_rounds = 0;
   int edited_rounds = 0;
   // The weight and metadata that the copy has got last. Its list has the operator's too.
-  std::optional<std::pair<double, server::nacos::Metadata>> sent;
+  std::optional<std::pair<double, nacos::Metadata>> sent;
   // Those of the original, until the instance itself arrives.
   std::optional<double> weight;
   bool arrives_offline = false;

@@ -9,8 +9,8 @@
 #include "absl/strings/match.h"
 #include "base/status.h"
 #include "client/ctl/commands.h"
-#include "server/nacos/layout.h"
-#include "server/nacos/naming/instance.h"
+#include "common/nacos/instance.h"
+#include "common/nacos/layout.h"
 
 namespace client {
 namespace {
@@ -27,7 +27,6 @@ struct GrantArguments {
 };
 
 absl::StatusOr<std::vector<authpb::Permission>> NacosPermissions(const GrantArguments& wanted) {
-  namespace nacos = server::nacos;
   std::vector<authpb::Permission> permissions;
   const auto add = [&](const std::string& key, const std::string& end) {
     authpb::Permission& permission = permissions.emplace_back();

@@ -9,8 +9,8 @@
 #include "base/http_client/url_text.h"
 #include "base/status.h"
 #include "client/ctl/password.h"
-#include "server/nacos/exports/zip_file.h"
-#include "server/nacos/json.h"
+#include "common/nacos/exports/zip_file.h"
+#include "common/nacos/json.h"
 
 namespace client {
 
@@ -61,7 +61,7 @@ absl::StatusOr<std::string> NacosHttp::CallWith(const std::string& token, const 
       .may_use_proxy = server_.may_use_proxy,
       .decompresses = true,
       .patience = absl::ToChronoMilliseconds(std::min(server_.timeout, absl::Hours(24))),
-      .response_bytes_max = server::nacos::kZipBytesMax};
+      .response_bytes_max = nacos::kZipBytesMax};
   if (!token.empty()) request.headers.push_back("Authorization: Bearer " + token);
   const char* const known = context_;
   std::string asked;
@@ -96,8 +96,7 @@ absl::StatusOr<std::string> NacosHttp::Token(const std::string& refused, int* st
       "/v1/auth/users/login", "/v3/auth/user/login", "POST",
       http_client::EncodeQuery({{"username", server_.user}, {"password", server_.password}})};
   ASSIGN_OR_RETURN(const std::string body, CallWith("", login, status));
-  return token_ =
-             server::nacos::Json::Parse(body).value_or(server::nacos::Json())["accessToken"].text;
+  return token_ = nacos::Json::Parse(body).value_or(nacos::Json())["accessToken"].text;
 }
 
 absl::StatusOr<std::string> NacosHttp::Call(const Route& route, int* status) {

@@ -16,13 +16,12 @@
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/nacos/nacos_source.h"
-#include "server/nacos/exports/archive.h"
-#include "server/nacos/layout.h"
+#include "common/nacos/exports/archive.h"
+#include "common/nacos/layout.h"
 
 namespace client {
 namespace {
 
-namespace nacos = server::nacos;
 using datum::config::Change;
 
 // Reads group by group, because the user's rights may end there.

@@ -15,13 +15,12 @@
 #include "base/md5.h"
 #include "base/status.h"
 #include "client/ctl/progress.h"
-#include "server/nacos/exports/zip_file.h"
-#include "server/nacos/json.h"
+#include "common/nacos/exports/zip_file.h"
+#include "common/nacos/json.h"
 
 namespace client {
 namespace {
 
-namespace nacos = server::nacos;
 using datum::config::ApplyRequest;
 
 constexpr char kImportLess[] = ". Import a part at a time, with --namespace, --group or --data-id";

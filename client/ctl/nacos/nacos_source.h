@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "client/ctl/arguments.h"
 #include "client/ctl/nacos/running_nacos.h"
-#include "server/nacos/exports/archive.h"
+#include "common/nacos/exports/archive.h"
 
 namespace client {
 
@@ -39,7 +39,7 @@ struct NacosSource {
   // so that a gap in its export shows too.
   absl::StatusOr<std::map<std::string, std::string>> Md5sNow(const NacosArguments& wanted) const;
 
-  std::vector<server::nacos::ArchivedConfig> configs;
+  std::vector<nacos::ArchivedConfig> configs;
   // Their values by key. The default namespace has no key.
   std::map<std::string, std::string> namespaces;
   size_t content_bytes = 0;

@@ -9,12 +9,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
-#include "server/nacos/layout.h"
+#include "common/nacos/layout.h"
 
 namespace client {
 namespace {
 
-using server::nacos::Json;
+using nacos::Json;
 
 constexpr char kInstancePath[] = "/v1/ns/instance";
 constexpr char kV3InstancePath[] = "/v3/admin/ns/instance";
@@ -29,7 +29,7 @@ void AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances,
       left_out->push_back(AboutInstance(named, instance.status()));
       continue;
     }
-    server::nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
+    nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
     if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
       metadata[kOfflineMark] = kByItself;
     // They would be listed again once this instance has left.
@@ -48,7 +48,7 @@ http_client::Query AddressOf(const std::string& service, const Registry::Instanc
 // Nacos ignores the further parameter.
 http_client::Query AddressOfCopy(const std::string& service, const Registry::Instance& copy) {
   http_client::Query query = AddressOf(service, copy);
-  if (!copy.ephemeral) query[server::nacos::kOnlyCopyName] = "true";
+  if (!copy.ephemeral) query[nacos::kOnlyCopyName] = "true";
   return query;
 }
 
@@ -62,7 +62,7 @@ absl::Status AboutInstance(const Registry::Instance& instance, const absl::Statu
 absl::StatusOr<std::string> Registry::Call(const char* method, const char* v1_path,
                                            const char* v3_path, Query query) {
   query["namespaceId"] = namespace_id_;
-  query[server::nacos::kMirrorName] = "true";
+  query[nacos::kMirrorName] = "true";
   if (is_v3_ && query.contains("serviceName")) {
     std::tie(query["groupName"], query["serviceName"]) = std::pair<std::string, std::string>(
         absl::StrSplit(query["serviceName"], absl::MaxSplits("@@", 1)));
@@ -170,9 +170,9 @@ absl::Status Registry::Find(const std::string& service, const Instance& instance
 
 absl::Status Registry::Register(const std::string& service, const Instance& instance) {
   Query query = AddressOfCopy(service, instance);
-  query.insert({{"weight", server::nacos::JsonNumber(instance.weight)},
+  query.insert({{"weight", nacos::JsonNumber(instance.weight)},
                 {"enabled", instance.enabled ? "true" : "false"},
-                {"metadata", server::nacos::EncodeMetadata(instance.metadata)}});
+                {"metadata", nacos::EncodeMetadata(instance.metadata)}});
   absl::Status sent = Call("POST", kInstancePath, kV3InstancePath, std::move(query)).status();
   if (is_datum() || !absl::IsInvalidArgument(sent)) return sent;
   return absl::InvalidArgumentError(absl::StrCat(
@@ -195,9 +195,8 @@ absl::Status Registry::Override(const std::string& service, const Instance& inst
   Query query = AddressOf(service, instance);
   // Nacos resets a field that an operator leaves out.
   const bool names_all = !is_datum();
-  if (is_datum() && enabled == true) query[server::nacos::kEndsSwitchName] = "true";
-  if (weight || names_all)
-    query["weight"] = server::nacos::JsonNumber(weight.value_or(instance.weight));
+  if (is_datum() && enabled == true) query[nacos::kEndsSwitchName] = "true";
+  if (weight || names_all) query["weight"] = nacos::JsonNumber(weight.value_or(instance.weight));
   if (enabled || names_all)
     query["enabled"] = enabled.value_or(instance.enabled) ? "true" : "false";
   return Call(is_v3_ ? "PUT" : "PATCH", kInstancePath, "/v3/admin/ns/instance/partial",
@@ -210,8 +209,8 @@ absl::Status Registry::Deregister(const std::string& service, const Instance& in
 }
 
 absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const Instance& instance,
-                                              server::nacos::Metadata metadata) {
-  server::nacos::JsonObject address;
+                                              nacos::Metadata metadata) {
+  nacos::JsonObject address;
   address.Text("ip", instance.ip)
       .Number("port", instance.port)
       .Text("clusterName", instance.cluster);
@@ -221,7 +220,7 @@ absl::Status Registry::DeleteOperatorMetadata(const std::string& service, const 
               {{"serviceName", service},
                {"consistencyType", instance.ephemeral ? "ephemeral" : "persist"},
                {"instances", "[" + address.Finish() + "]"},
-               {"metadata", server::nacos::EncodeMetadata(metadata)}})
+               {"metadata", nacos::EncodeMetadata(metadata)}})
       .status();
 }
 

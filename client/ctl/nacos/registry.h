@@ -17,7 +17,7 @@
 #include "absl/status/statusor.h"
 #include "base/http_client/url_text.h"
 #include "client/ctl/nacos/nacos_http.h"
-#include "server/nacos/naming/instance.h"
+#include "common/nacos/instance.h"
 
 namespace client {
 
@@ -25,14 +25,14 @@ namespace client {
 // offline. Its value is kByItself if Datum says that no operator has done so. Nacos does not tell.
 inline constexpr char kOfflineMark[] = "datum.mirror.offline";
 inline constexpr char kByItself[] = "itself";
-using server::nacos::kCopyMark;
+using nacos::kCopyMark;
 
 // `failure` with the instance in its text.
-absl::Status AboutInstance(const server::nacos::Instance& instance, const absl::Status& failure);
+absl::Status AboutInstance(const nacos::Instance& instance, const absl::Status& failure);
 
 class Registry {
  public:
-  using Instance = server::nacos::Instance;
+  using Instance = nacos::Instance;
 
   // `source` names this registry in the copies of its instances.
   Registry(NacosServer server, std::string namespace_id, std::string source)
@@ -64,7 +64,7 @@ class Registry {
                         std::optional<double> weight, std::optional<bool> enabled);
   // Only the names in `metadata` count.
   absl::Status DeleteOperatorMetadata(const std::string& service, const Instance& instance,
-                                      server::nacos::Metadata metadata);
+                                      nacos::Metadata metadata);
 
  private:
   using Query = http_client::Query;
@@ -74,8 +74,8 @@ class Registry {
                                    Query query);
   // Returns `v1_field`, or the data of version 3. Errors: also if the answer lacks it. A page of a
   // proxy must not pass for an empty list.
-  absl::StatusOr<server::nacos::Json> Get(const char* v1_path, const char* v1_field,
-                                          const char* v3_path, Query query);
+  absl::StatusOr<nacos::Json> Get(const char* v1_path, const char* v1_field, const char* v3_path,
+                                  Query query);
   absl::StatusOr<std::set<std::string>> ServicesOfVersion(const std::string& group);
   absl::StatusOr<std::vector<Instance>> AllInstances(const std::string& service,
                                                      std::vector<absl::Status>* left_out);

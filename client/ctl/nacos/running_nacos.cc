@@ -8,15 +8,15 @@
 #include "absl/strings/str_cat.h"
 #include "base/md5.h"
 #include "base/status.h"
-#include "server/nacos/exports/zip_file.h"
-#include "server/nacos/json.h"
+#include "common/nacos/exports/zip_file.h"
+#include "common/nacos/json.h"
 
 namespace client {
 namespace {
 
-using server::nacos::ConfigId;
-using server::nacos::Json;
-using server::nacos::UrlEncoded;
+using nacos::ConfigId;
+using nacos::Json;
+using nacos::UrlEncoded;
 
 constexpr size_t kListedMax = 500'000;
 
@@ -29,7 +29,7 @@ std::string NamesInV1(const ConfigId& id) {
 
 std::string NamesInV3(const ConfigId& id) {
   return absl::StrCat("dataId=", UrlEncoded(id.data_id), "&groupName=", UrlEncoded(id.group),
-                      "&namespaceId=", UrlEncoded(server::nacos::NamespaceOf(id.tenant)));
+                      "&namespaceId=", UrlEncoded(nacos::NamespaceOf(id.tenant)));
 }
 
 // Nacos 3 wraps its answers.
@@ -46,7 +46,7 @@ RunningNacos::Config ConfigIn(const Json& json, const std::string& tenant) {
           .number = json["id"].text,
           .md5 = json["content"].name.empty() ? "" : base::Md5Hex(content),
           .stored_md5 = json["md5"].text,
-          .meta = server::nacos::Meta::Of(json)};
+          .meta = nacos::Meta::Of(json)};
 }
 
 Json JsonOf(const std::string& text) { return Json::Parse(text).value_or(Json()); }

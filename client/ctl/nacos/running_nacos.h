@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/ctl/nacos/nacos_http.h"
-#include "server/nacos/layout.h"
+#include "common/nacos/layout.h"
 
 namespace client {
 
@@ -32,14 +32,14 @@ class RunningNacos {
   };
 
   struct Config {
-    server::nacos::ConfigId id;
+    nacos::ConfigId id;
     // Nacos's `id`.
     std::string number;
     // Of the content in the answer. Empty if that has none.
     std::string md5;
     // Of the content in the database. It is another if a plugin of the server has decrypted it.
     std::string stored_md5;
-    server::nacos::Meta meta;
+    nacos::Meta meta;
   };
 
   explicit RunningNacos(NacosServer server) : http_(std::move(server)) {}
@@ -51,8 +51,8 @@ class RunningNacos {
   // Up to 500,000.
   absl::StatusOr<std::vector<Config>> List(const std::string& namespace_id,
                                            const std::string& group);
-  absl::StatusOr<Config> Show(const server::nacos::ConfigId& id);
-  absl::StatusOr<bool> HasBeta(const server::nacos::ConfigId& id);
+  absl::StatusOr<Config> Show(const nacos::ConfigId& id);
+  absl::StatusOr<bool> HasBeta(const nacos::ConfigId& id);
 
  private:
   absl::StatusOr<std::string> Call(const std::string& v1, const std::string& v3);

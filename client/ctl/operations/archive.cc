@@ -24,11 +24,11 @@
 #include "client/ctl/snapshot.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
+#include "common/when.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/open_store.h"
 #include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/survey.h"
-#include "server/moments/when.h"
 
 namespace client {
 namespace {
@@ -147,7 +147,7 @@ Exit VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& o
 }
 
 absl::StatusOr<archive::Target> TargetOf(const ArchiveArguments& wanted) {
-  const auto moment = server::ParseLocalMoment(wanted.to);
+  const auto moment = common::ParseLocalMoment(wanted.to);
   if (!moment.ok())
     return absl::InvalidArgumentError(absl::StrCat("--to: ", moment.status().message()));
   archive::Target target = {.timeline = wanted.timeline, .ago_ms = moment->ago_ms()};

@@ -25,7 +25,7 @@
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
-#include "server/policy/violation_text.h"
+#include "common/violation_text.h"
 #include "store/policy/stages.h"
 
 namespace client {
@@ -48,7 +48,7 @@ using datum::policy::ScanResponse;
 std::string LinesOfViolations(const auto& violations) {
   std::string lines;
   for (const datum::policy::Violation& violation : violations) {
-    lines += server::policy::TextOfViolation(GoQuoted(violation.key()), violation) + "\n";
+    lines += common::TextOfViolation(GoQuoted(violation.key()), violation) + "\n";
   }
   return lines;
 }

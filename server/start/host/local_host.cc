@@ -18,11 +18,11 @@
 #include "server/disk/lost_promises.h"
 #include "server/disk/space_watch.h"
 #include "server/members/discovery.h"
-#include "server/restoring/first_member.h"
-#include "server/restoring/source.h"
-#include "server/restoring/traces.h"
 #include "server/start/host/inspection.h"
-#include "server/takeover/preparation.h"
+#include "server/start/restoring/first_member.h"
+#include "server/start/restoring/source.h"
+#include "server/start/restoring/traces.h"
+#include "server/start/takeover/preparation.h"
 
 namespace server::start {
 namespace {

@@ -11,6 +11,9 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/features/applications/feature.h"
+#include "server/features/nacos/feature.h"
+#include "server/features/policy/policy_metrics.h"
 #include "tests/unit/server/auth/guarded_member.h"
 #include "tests/unit/server/http/fake_exchange.h"
 #include "tests/unit/server/lone_member.h"
@@ -31,6 +34,14 @@ class ServerMetricsTest : public testing::Test {
     EXPECT_EQ(exchange->status, 200);
     EXPECT_THAT(exchange->Field("content-type"), HasSubstr("text/plain; version=0.0.4"));
     return exchange->body();
+  }
+
+  std::vector<MetricsPage::Description> DescribeAll() {
+    MetricsPage page = metrics_.Page();
+    WritePolicyMetrics(nullptr, &page);
+    WriteNacosMetrics(nullptr, &page);
+    WriteApplicationMetrics({}, &page);
+    return page.Describe();
   }
 
   LoneClock clock_;
@@ -148,7 +159,7 @@ std::set<std::string> NamesIn(const std::string& text) {
 
 TEST_F(ServerMetricsTest, AlertsAndDashboardsFindTheirMetrics) {
   std::set<std::string> known;
-  for (const MetricsPage::Description& metric : metrics_.Page().Describe()) {
+  for (const MetricsPage::Description& metric : DescribeAll()) {
     known.insert(metric.name);
   }
   // The metrics that etcd's alerts and dashboard use.
@@ -182,7 +193,7 @@ TEST_F(ServerMetricsTest, DocsListExactlyTheseMetrics) {
     if (line.rfind("| `", 0) == 0) listed.insert(line);
   }
   std::set<std::string> rows;
-  const std::vector<MetricsPage::Description> metrics = metrics_.Page().Describe();
+  const std::vector<MetricsPage::Description> metrics = DescribeAll();
   for (const MetricsPage::Description& metric : metrics) {
     rows.insert(absl::StrCat("| `", metric.name, "` | ", metric.type, " | ", metric.help, " |"));
   }

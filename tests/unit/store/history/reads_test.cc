@@ -12,8 +12,8 @@
 #include "base/file.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "common/rollback_planner.h"
 #include "gtest/gtest.h"
-#include "server/rollback/planner.h"
 #include "store/backup/snapshot_import.h"
 #include "store/bolt/bolt_reader.h"
 #include "store/clock/ages.h"
@@ -259,7 +259,7 @@ TEST_F(HistoryReadsTest, APlannedRollbackLeadsToTheOldStateWithPagesOfAnySize) {
     std::string last;
     do {
       config::RollbackResponse page;
-      ASSERT_TRUE(server::PlanRollback(request, read, [](int64_t) { return true; }, &page).ok());
+      ASSERT_TRUE(common::PlanRollback(request, read, [](int64_t) { return true; }, &page).ok());
       for (const config::RollbackStep& step : page.steps()) {
         ASSERT_LT(std::exchange(last, step.edit().key()), step.edit().key());
         if (step.edit().action() == config::Edit::PUT) keys[last] = step.edit().value();

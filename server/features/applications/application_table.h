@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// application_table.h: the last report of each application that is connected to this member, and
+// the last change of each prefix that they follow.
+//
+// Threads: any.
+
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "proto/applications.pb.h"
+#include "rpc/handler.h"
+#include "server/features/applications/last_change.h"
+#include "store/auth/auth_view.h"
+#include "store/engine/engine.h"
+#include "store/policy/policy_state.h"
+
+namespace server {
+
+// True if a key with this prefix can be among those of the request.
+bool Concerns(const datum::applications::ListRequest& request, std::string_view prefix);
+
+// Errors: those of store::Access::CheckRead.
+absl::Status CheckPrefixes(const store::Access& access,
+                           const datum::applications::ReportRequest& report);
+
+void HideRestartNames(datum::applications::ReportRequest* report);
+// A reason may quote any value that its application reads. So a caller who may not read all of
+// those gets no texts, and only the prefixes that concern the request.
+void HideUnreadable(const datum::applications::ListRequest& request, const store::Access& access,
+                    datum::applications::Application* application);
+
+class ApplicationTable {
+ public:
+  // By what the application uses: current, lagging, needs_restart, refusing or unknown.
+  using Counts = std::map<std::string, int64_t>;
+  // Brings the last change of a prefix up to date. Returns false if it cannot.
+  using LookUp = std::function<bool(const std::string& prefix, LastChange* known)>;
+
+  struct Entry {
+    datum::applications::Application application;
+    store::Caller caller;
+    base::TimePoint heard_at;
+    // The revision of the store at its first report.
+    int64_t joined_at = 0;
+  };
+  using Owner = std::shared_ptr<rpc::Stream>;
+
+  // Requires: all entries of an owner have the same prefixes.
+  void Set(const Owner& owner, Entry entry);
+  // The last report of the owner then names this rollout, until its next one.
+  void NoteTrial(const Owner& owner, int64_t rollout);
+  // `revision` is that of the store.
+  void Remove(const Owner& owner, int64_t revision = 0);
+  std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
+  // Notes the deletes, because a compaction will drop them. `revision` is that of the store.
+  void OnCommit(std::span<const store::WriteOperation> batch, int64_t revision);
+  void OnInstalled(int64_t revision);
+
+  // Leaves out those who are silent, or have lost the right to read their keys.
+  datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
+                                               const store::AuthView& rights,
+                                               const store::PolicyState& policy,
+                                               base::TimePoint now) const;
+  // Leaves out those who are silent. It asks once for each prefix.
+  Counts Count(const LookUp& look_up, const store::PolicyState& policy, base::TimePoint now);
+
+ private:
+  struct Departure {
+    std::shared_ptr<const Entry> entry;
+    int64_t left_at = 0;
+  };
+  struct Followed {
+    // Points to the values of entries_.
+    std::set<const std::shared_ptr<const Entry>*> entries;
+    LastChange looked_up;
+    int64_t deleted_at = 0;
+    // The revision of the last snapshot. Only a look-up finds the deletes that it has skipped.
+    int64_t skipped_to = 0;
+  };
+
+  // Returns nothing if the revision is not known.
+  std::optional<int64_t> UpdateChangeOf(const std::string& prefix, const LookUp& look_up);
+  bool MayLackDelete(const datum::applications::ListRequest& request,
+                     const datum::applications::ReportRequest& report) const;
+  void ListDeparted(const datum::applications::ListRequest& request, base::TimePoint now,
+                    datum::applications::MemberApplications* list) const;
+  std::vector<std::shared_ptr<const Entry>> Find(
+      const datum::applications::ListRequest& request) const;
+
+  // All deletes up to here are noted or skipped.
+  std::atomic<int64_t> revision_ = 0;
+  mutable std::mutex mutex_;
+  // Entries never change, so a listing copies only pointers while event loops wait for the lock.
+  std::map<Owner, std::shared_ptr<const Entry>> entries_;
+  std::map<std::string, Followed, std::less<>> by_prefix_;
+  // The newest is the last.
+  std::deque<Departure> departed_;
+  size_t departed_bytes_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// applications_report.h: the service Applications. It takes the reports of this member's clients,
+// and lists those of all members.
+//
+// Threads: reports on the event loops; listings as in Survey.
+// Errors:  those of a serializable Range of the keys, and those of Survey.
+
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "proto/applications.pb.h"
+#include "rpc/handler.h"
+#include "server/features/applications/application_table.h"
+#include "server/features/applications/trials.h"
+#include "server/members/survey.h"
+#include "server/methods/method_registry.h"
+#include "server/replica/gate.h"
+
+namespace server {
+
+inline void KeysOfReport(const datum::applications::ReportRequest& report, RequestKeys* keys) {
+  for (const std::string& prefix : report.prefixes()) keys->AddPrefix(prefix);
+}
+
+inline constexpr Method kReportMethod = {
+    .path = "/datum.applications.Applications/Report",
+    .routes = {"/datum/v1/applications/report"},
+    .right = MethodRight::kUser,
+    .keys = kKeysBy<datum::applications::ReportRequest, KeysOfReport>,
+    // Like a watch, it must not use up the requests of its application.
+    .rate_limit = RateLimit::kNever,
+    .audited_fields = "name prefixes accepted_revision refused_revision",
+    .audited_by_default = false,
+};
+
+inline constexpr Method kApplicationsMethod = {
+    .path = "/datum.applications.Applications/List",
+    .routes = {"/datum/v1/applications/list"},
+    .right = MethodRight::kUser,
+    .keys = kRangeOf<datum::applications::ListRequest>,
+    .audited_fields = "key range_end",
+};
+
+class ApplicationsReport {
+ public:
+  // Adds the methods to `registry`. `gate` must outlive this object.
+  ApplicationsReport(const Survey::Parts& parts, const Gate* gate, MethodRegistry* registry);
+
+  Survey& survey() { return survey_; }
+  // Open calls would delay the stop of the server.
+  void EndReports() const;
+  // Counts the applications again, and returns the pause until the next call. It reads the disk.
+  base::Duration Recount();
+  ApplicationTable::Counts counts() const;
+  // Both on the apply thread.
+  void OnCommit(std::span<const store::WriteOperation> batch) {
+    table_->OnCommit(batch, state_->revision());
+  }
+  void OnInstalled() { table_->OnInstalled(state_->revision()); }
+  Trials& trials() { return trials_; }
+
+  // The two halves of a survey with a ListRequest. Neither hides anything.
+  void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
+  datum::applications::ListResponse Join(const std::vector<Survey::Reply>& replies) const;
+
+ private:
+  void Serve(const rpc::Call& call, datum::applications::ListRequest request,
+             const rpc::UnaryDone& done);
+  std::vector<uint64_t> JustRemoved() const;
+
+  const State* const state_;
+  const Gate* const gate_;
+  // Shared, because a call that has waited for its rights may end after this object.
+  const std::shared_ptr<ApplicationTable> table_ = std::make_shared<ApplicationTable>();
+  Trials trials_;
+  Survey survey_;
+  mutable std::mutex mutex_;
+  // Guarded by mutex_.
+  ApplicationTable::Counts counts_;
+  std::map<uint64_t, base::TimePoint> members_seen_at_;
+};
+
+}  // namespace server

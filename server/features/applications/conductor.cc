@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/features/applications/conductor.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/log_values.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "common/verdicts.h"
+#include "glog/logging.h"
+#include "rpc/typed.h"
+#include "server/features/applications/rollout_driver.h"
+#include "server/features/configuration/edits.h"
+#include "server/replica/ancestry_change.h"
+#include "store/policy/refusal.h"
+#include "store/policy/review.h"
+
+namespace server {
+namespace {
+
+using datum::applications::ListResponse;
+
+// Each may hold a listing of all members.
+constexpr int kLooksMax = 4;
+constexpr base::Duration kLookPause = std::chrono::milliseconds(100);
+constexpr base::Duration kWriteRetryPause = std::chrono::seconds(5);
+
+absl::StatusOr<std::vector<std::string>> KeysOfJob(const store::View& view, int64_t id) {
+  ASSIGN_OR_RETURN(auto outline, store::ReadOutline(*view.reader, id));
+  const datum::config::ApplyRequest plan = RequestOfPlan(std::move(outline));
+  std::vector<std::string> keys;
+  keys.reserve(plan.edits().size());
+  for (const datum::config::Edit& edit : plan.edits()) {
+    if (ChangesKey(edit)) keys.push_back(edit.key());
+  }
+  std::ranges::sort(keys);
+  return keys;
+}
+
+}  // namespace
+
+struct Conductor::Job {
+  // `revision` is that of a wait or of its undo, and 0 for a rollout. Requires: there is a key.
+  Job(int64_t plan, int64_t revision, std::vector<std::string> keys, base::TimePoint now,
+      bool inherited)
+      : id(plan), is_inherited(inherited), began(now), looked_at(now) {
+    question.set_key(keys.front());
+    question.set_range_end(keys.back() + '\0');
+    question.set_guards_restarts(true);
+    question.set_revision(revision);
+    if (revision == 0) {
+      question.set_with_ended_trials(true);
+      driver = std::make_unique<RolloutDriver>(std::move(keys));
+      if (is_inherited) driver->NoteFault();
+      return;
+    }
+    question.set_connected_at(store::PlanOfWait(plan));
+    common::Verdicts::Keys needed;
+    needed.reserve(keys.size());
+    for (std::string& key : keys) needed.emplace_back(std::move(key), revision);
+    verdicts = std::make_unique<common::Verdicts>(std::move(needed), revision, now);
+  }
+
+  const int64_t id;
+  // An earlier leader has begun it.
+  const bool is_inherited;
+  const base::TimePoint began;
+  datum::applications::ListRequest question;
+  // One of these two is set.
+  std::unique_ptr<RolloutDriver> driver;
+  std::unique_ptr<common::Verdicts> verdicts;
+  bool is_busy = false;
+  int64_t edition = 0;
+  raft::Index current_at;
+  base::TimePoint looked_at;
+  base::TimePoint due_at{};
+  // Why the last write of the rollout was refused.
+  absl::Status refusal;
+  base::TimePoint writes_from{};
+};
+
+Conductor::Conductor(const Survey::Parts& parts, const Gate* gate,
+                     const ApplicationsReport* applications, CheckRollout check_rollout,
+                     Audit audit)
+    : gate_(*gate),
+      state_(*parts.state),
+      applications_(*applications),
+      check_rollout_(std::move(check_rollout)),
+      audit_(std::move(audit)),
+      survey_(parts, "canaries", "/datum.Peer/CanariesReport",
+              std::bind_front(&ApplicationsReport::ListOwn, applications)) {}
+
+void Conductor::Start() {
+  thread_.Start("rollouts", [this] {
+    while (!events_.closed()) {
+      for (const auto& event : events_.TakeNow()) event();
+      events_.Wait(Step());
+    }
+  });
+}
+
+void Conductor::Stop() {
+  events_.Close();
+  thread_.Join();
+}
+
+std::optional<datum::policy::Progress> Conductor::ProgressOf(int64_t id) const {
+  const std::lock_guard lock(mutex_);
+  return progress_.contains(id) ? std::optional(progress_.at(id)) : std::nullopt;
+}
+
+absl::Status Conductor::FindJobs(const store::View& view) {
+  const auto earlier = std::exchange(jobs_, {});
+  if (view.format < store::kFormatOfRollouts) return absl::OkStatus();
+  const auto add = [&](int64_t id, int64_t revision, int64_t edition) -> absl::Status {
+    JobRef job = earlier.contains(id) ? earlier.at(id) : nullptr;
+    if (job == nullptr || job->question.revision() != revision) {
+      ASSIGN_OR_RETURN(auto keys, KeysOfJob(view, id));
+      if (keys.empty()) return absl::OkStatus();
+      job = std::make_shared<Job>(id, revision, std::move(keys), gate_.Now(), !has_caught_up_);
+    }
+    if (!job->is_busy && std::exchange(job->edition, edition) != edition) job->due_at = {};
+    jobs_[id] = job;
+    return absl::OkStatus();
+  };
+  for (const auto& [id, record] : view.policy->proposals) {
+    if (store::IsRolling(record->proposal())) RETURN_IF_ERROR(add(id, 0, record->edition()));
+  }
+  for (const auto& [revision, wait] : view.policy->waits) {
+    if (wait->outcome().is_over()) continue;
+    RETURN_IF_ERROR(
+        add(store::PlanOfWait(revision), std::max(revision, wait->outcome().undone_as()), 0));
+  }
+  return absl::OkStatus();
+}
+
+base::TimePoint Conductor::Step() {
+  const raft::NodeStatus status = gate_.replica().status();
+  const bool leads = status.leader == status.self && gate_.CheckInCharge().ok() &&
+                     state_.applied_term() == status.term;
+  const uint64_t term = leads ? status.term.value() : 0;
+  if (std::exchange(term_, term) != term) {
+    jobs_.clear();
+    has_caught_up_ = false;
+  }
+  // The state reports its own damage.
+  has_caught_up_ = leads && state_.WithView([&](const auto& view) { return FindJobs(*view); }).ok();
+  {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(progress_, [&](const auto& each) { return !jobs_.contains(each.first); });
+  }
+  std::vector<JobRef> idle;
+  for (const auto& [id, job] : jobs_) {
+    if (!job->is_busy) idle.push_back(job);
+  }
+  std::ranges::sort(idle, {}, &Job::due_at);
+  const base::TimePoint now = gate_.Now();
+  size_t looks = jobs_.size() - idle.size();
+  for (const JobRef& job : idle) {
+    if (looks++ >= kLooksMax) break;
+    if (job->due_at > now) return std::min(job->due_at, now + kLookPause);
+    Ask(job);
+  }
+  return now + kLookPause;
+}
+
+void Conductor::Ask(const JobRef& job) {
+  job->is_busy = true;
+  const auto take = [this, job](const absl::Status& status, std::string answer) {
+    events_.Push([this, job, status, answer = std::move(answer)] { Look(job, status, answer); });
+  };
+  const auto ask_all = [this, job, take] {
+    survey_.Ask(
+        job->question.SerializeAsString(),
+        [this](const auto& all) { return applications_.Join(all).SerializeAsString(); }, take);
+  };
+  gate_.replica().ReadIndex(gate_.Now() + gate_.options().request_timeout,
+                            [this, take, ask_all](raft::ReadOutcome outcome) {
+                              if (outcome != raft::ReadOutcome::kReady)
+                                return take(absl::UnavailableError("no quorum"), "");
+                              events_.Push(ask_all);
+                            });
+}
+
+void Conductor::Look(const JobRef& job, const absl::Status& asked, const std::string& answer) {
+  job->is_busy = false;
+  if (!jobs_.contains(job->id) || jobs_[job->id] != job) return;
+  const base::TimePoint began = gate_.Now();
+  ListResponse listing;
+  Command command;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    if (job->driver != nullptr) return Drive(*view, listing, job.get(), &command);
+    Judge(*view, listing, job.get(), &command);
+    return absl::OkStatus();
+  };
+  const bool has_looked = asked.ok() && rpc::Parse(answer, &listing) && state_.WithView(look).ok();
+  if (!has_looked && job->driver != nullptr) job->driver->NoteFault();
+  job->looked_at = gate_.Now();
+  // Most waits end within moments. A large plan or fleet takes only a part of the thread.
+  job->due_at = job->looked_at + std::clamp((began - job->began) / 8, kLookPause / 10, kLookPause) +
+                std::min(10 * (job->looked_at - began), 5 * kLookPause);
+  if (has_looked && command.has_policy()) Publish(job, std::move(command));
+}
+
+absl::Status Conductor::Drive(const store::View& view, const ListResponse& listing, Job* job,
+                              Command* command) {
+  const store::ProposalRecord* const record = view.policy->FindProposal(job->id);
+  ASSIGN_OR_RETURN(const store::Ancestry history,
+                   AppliedAncestry(state_, gate_.options().cluster_id));
+  // Apply learns of a forced history only with its id.
+  if (record == nullptr || !store::IsRolling(record->proposal()) || history.id() == 0)
+    return absl::OkStatus();
+  std::string outdated;
+  // Only an entry can outdate a plan.
+  if (job->current_at != view.numbers.applied.index) {
+    ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, job->id));
+    ASSIGN_OR_RETURN(outdated, store::WhyOutdated(plan, view.keys(), *view.auth,
+                                                  *view.policy->policies, *record));
+    if (outdated.empty()) job->current_at = view.numbers.applied.index;
+  }
+  if (!outdated.empty() || record->parent() != store::ParentOf(history)) {
+    command->mutable_policy()->mutable_step()->set_id(job->id);
+    return absl::OkStatus();
+  }
+  auto step = job->driver->Look(*record, store::CanariesOf(*view.policy), listing,
+                                gate_.Now() - job->looked_at);
+  datum::policy::Progress progress = job->driver->progress();
+  if (step.has_value() && step->write()) {
+    if (job->refusal.ok() || gate_.Now() >= job->writes_from) {
+      const absl::StatusOr<int64_t> edition = check_rollout_(view, job->id);
+      command->set_checked_edition(edition.value_or(0));
+      job->refusal = edition.status();
+      job->writes_from = gate_.Now() + kWriteRetryPause;
+    }
+    if (absl::IsInvalidArgument(job->refusal)) {
+      step->mutable_fail()->set_reason(
+          base::AsUtf8(std::string(job->refusal.message()), store::kMessageBytesMax));
+    } else if (!job->refusal.ok()) {
+      progress.set_waiting(absl::StrCat("it cannot be written: ", job->refusal.message()));
+      step.reset();
+    }
+  }
+  if (step.has_value()) *command->mutable_policy()->mutable_step() = *std::move(step);
+  const std::lock_guard lock(mutex_);
+  progress_[job->id] = std::move(progress);
+  return absl::OkStatus();
+}
+
+void Conductor::Judge(const store::View& view, const ListResponse& listing, Job* job,
+                      Command* command) const {
+  const store::WaitRecord* const wait = view.policy->FindWait(job->question.connected_at());
+  if (wait == nullptr) return;
+  const base::Duration waited = gate_.Now() - job->began;
+  bool is_done = job->verdicts->Take(listing, gate_.Now());
+  if (job->is_inherited && waited < common::Verdicts::kTimeToMove) return;
+  const bool is_of_undo = wait->outcome().has_verdict();
+  const int seen = job->verdicts->size();
+  // The earlier leader may have taken a busy application with it.
+  if (job->is_inherited && !is_of_undo && seen < wait->expected() &&
+      waited < common::Verdicts::kTimeToReturn)
+    is_done = is_done && job->verdicts->Result().refused().count() > 0;
+  const bool goes_on =
+      !is_done && waited < std::chrono::milliseconds(wait->outcome().wait().timeout_ms());
+  if (goes_on && (is_of_undo || wait->expected() > 0 || seen == 0)) return;
+  datum::policy::WaitStep& step = *command->mutable_policy()->mutable_judge();
+  step.set_revision(wait->outcome().revision());
+  if (goes_on) return step.set_expected(seen);
+  datum::policy::Verdict& verdict = *step.mutable_verdict() = job->verdicts->Result();
+  if (!is_of_undo && seen < wait->expected())
+    verdict.mutable_gone()->set_count(verdict.gone().count() + wait->expected() - seen);
+  // A member may have died with its applications before any leader has seen them.
+  const bool is_blind = seen == 0 && wait->expected() == 0 &&
+                        (job->is_inherited || !verdict.silent_members().empty());
+  verdict.set_is_late(!is_done || is_blind);
+}
+
+void Conductor::Publish(const JobRef& job, Command command) {
+  job->is_busy = true;
+  command.set_in_term(term_);
+  command.set_time_ms(static_cast<uint64_t>(gate_.CalendarMs()));
+  const auto end = [this, job](const raft::PublishOutcome& outcome) {
+    job->is_busy = false;
+    if (outcome.kind != raft::PublishOutcome::Kind::kApplied) return;
+    job->refusal = outcome.result.status;
+    if (job->refusal.ok()) return Record(*job, outcome.result.response);
+    job->due_at += 5 * kLookPause;
+  };
+  gate_.replica().Publish(command.SerializeAsString(),
+                          gate_.Now() + gate_.options().request_timeout,
+                          [this, end](raft::PublishOutcome outcome) {
+                            events_.Push(std::bind_front(end, std::move(outcome)));
+                          });
+}
+
+void Conductor::Record(const Job& job, const std::string& response) const {
+  const auto record = [&](const std::string& cause, int64_t revision, const std::string& failure) {
+    if (revision == 0 && failure.empty()) return;
+    if (revision != 0)
+      LOG(INFO) << "change written cause=" << base::Quoted(cause) << " revision=" << revision;
+    if (revision == 0) LOG(WARNING) << "change not written cause=" << base::Quoted(cause);
+    const auto audit = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
+      const store::ProposalRecord* const rollout = view->policy->FindProposal(job.id);
+      const store::WaitRecord* const wait = view->policy->FindWait(job.question.connected_at());
+      // A missing outline would count as damage.
+      if (rollout == nullptr && wait == nullptr) return absl::OkStatus();
+      ASSIGN_OR_RETURN(auto outline, store::ReadOutline(*view->reader, job.id));
+      datum::config::ApplyRequest plan = RequestOfPlan(std::move(outline));
+      plan.set_message(wait == nullptr ? rollout->proposal().message()
+                                       : store::MessageOfUndo(wait->outcome().revision()));
+      if (wait != nullptr) plan.set_bypass_reason(wait->bypass_reason());
+      audit_(cause, store::SignerOf(wait == nullptr ? rollout->author() : wait->author()).user,
+             plan,
+             revision != 0 ? absl::StatusOr<int64_t>(revision)
+                           : absl::AbortedError("datum: nothing was written"));
+      return absl::OkStatus();
+    };
+    state_.WithView(audit).IgnoreError();
+  };
+  if (datum::policy::Proposal proposal; job.driver != nullptr && rpc::Parse(response, &proposal))
+    record(absl::StrCat("rollout ", job.id), proposal.revision(), proposal.reason());
+  if (datum::policy::Outcome outcome;
+      job.verdicts != nullptr && rpc::Parse(response, &outcome) && !outcome.has_undo_verdict())
+    record(absl::StrCat("undo of revision ", outcome.revision()), outcome.undone_as(),
+           outcome.undo_failure());
+}
+
+}  // namespace server

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// feature.h: the reports of applications, and the rollouts and waits that depend on them
+// (docs/design/rollouts.md).
+
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "server/features/links.h"
+#include "server/parts/feature.h"
+
+namespace server {
+
+std::unique_ptr<Feature> MakeApplicationsFeature(const FeatureHost& host,
+                                                 const FeatureLinks& links);
+
+// `counts` has the number of applications in each state.
+void WriteApplicationMetrics(const std::map<std::string, int64_t>& counts, MetricsPage* page);
+
+}  // namespace server

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/features/console/feature.h"
+
+#include <array>
+
+#include "base/worker.h"
+#include "server/disk/space_watch.h"
+#include "server/features/console/assets.h"
+#include "server/features/console/browse_service.h"
+#include "server/features/console/page.h"
+#include "server/features/console/reports/cluster_report.h"
+#include "server/features/console/reports/health_report.h"
+#include "server/features/console/reports/load_history.h"
+#include "server/features/console/reports/watchers_report.h"
+#include "server/metrics/process_metrics.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kPrefixesMax = 10;
+
+ClusterReport::Sources ClusterSourcesOf(const LocalMember* member) {
+  return {.node =
+              [member] {
+                raft::NodeDetails details = member->node.details();
+                if (member->config.IsStandby()) details.status = member->replica.status();
+                return details;
+              },
+          .disk_free_bytes =
+              [member] {
+                const std::string& path = member->storage->directory->path();
+                return ReadDiskSpace(path).value_or(DiskSpace()).free_bytes;
+              },
+          .memory_bytes = ResidentBytes,
+          .memory_bytes_max = member->config.memory_bytes,
+          .quota_bytes = member->quota.bytes_max(),
+          .election_timeout = member->config.election_timeout,
+          .heartbeat_interval = member->config.heartbeat_interval};
+}
+
+HealthReport::Sources HealthSourcesOf(const LocalMember* member, const Services* services,
+                                      const LoadHistory* load) {
+  return {.load = load,
+          .backups = services->scheduled_backups(),
+          .certificates = [member] { return member->tls.Expiries(member->config); },
+          .prefixes =
+              [member] {
+                const store::KvMachine& machine = *member->storage->machine;
+                return machine.lost() ? std::vector<store::PrefixSize>()
+                                      : machine.LargestPrefixes(kPrefixesMax);
+              },
+          .lease_count = [member] { return member->leases.count(); },
+          .quota_bytes = member->quota.bytes_max()};
+}
+
+class ConsoleFeature final : public Feature {
+ public:
+  ConsoleFeature(LocalMember* member, ClientCalls* calls, Services* services,
+                 const FeatureLinks& links)
+      : member_(member),
+        browse_(&calls->gate, &member->state, &calls->answer_memory, services->large_reads()),
+        load_(&member->metrics.calls().reads(), &member->metrics.calls().writes(),
+              member->clock.Now()),
+        cluster_(member->SurveyParts(), ClusterSourcesOf(member), &calls->registry),
+        health_(member->SurveyParts(), HealthSourcesOf(member, services, &load_), &calls->registry),
+        watchers_(member->SurveyParts(), &calls->gate, &member->watch_hub, links.list_listeners,
+                  &calls->registry) {
+    browse_.Register(&calls->registry);
+  }
+
+  void Start() override {
+    LogConsoleUrl(member_->config);
+    sampler_.Repeat("load", [this] { return load_.Sample(member_->clock.Now()); });
+  }
+
+  void BeginStop() override {
+    sampler_.Stop();
+    for (Survey* survey : Surveys()) survey->BeginStop();
+  }
+
+  void FinishStop() override {
+    sampler_.Join();
+    for (Survey* survey : Surveys()) survey->FinishStop();
+  }
+
+  std::string Greeting() const override {
+    const Config& config = member_->config;
+    const bool is_served = config.console != "off" && config.enable_grpc_gateway;
+    const std::string url = is_served ? ConsoleUrl(config) : "";
+    return url.empty() ? "" : "  Console:  " + url + "\n";
+  }
+
+ private:
+  std::array<Survey*, 3> Surveys() {
+    return {&cluster_.survey(), &health_.survey(), &watchers_.survey()};
+  }
+
+  const LocalMember* const member_;
+  BrowseService browse_;
+  LoadHistory load_;
+  ClusterReport cluster_;
+  HealthReport health_;
+  WatchersReport watchers_;
+  base::Worker sampler_;
+};
+
+}  // namespace
+
+std::unique_ptr<Feature> MakeConsoleFeature(const FeatureHost& host, const FeatureLinks& links) {
+  const Config& config = host.member->config;
+  if (config.console != "off") {
+    host.router->Add(std::string(kConsolePath), {Port::kClient}, Router::Methods::kAny,
+                     ConsolePage(config, ConsoleAssets()));
+  }
+  return std::make_unique<ConsoleFeature>(host.member, host.calls, host.services, links);
+}
+
+}  // namespace server

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// earlier_leases.h: keeps the instances of clients that have reconnected to a store without room.
+//
+// A client cannot move its keys to a new lease, but renewals and deletes need no space. So the
+// member renews the earlier lease. A key of that lease goes once no client of any member has needed
+// it for as long as a lease lives.
+//
+// Threads: that of its loop.
+
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/features/nacos/naming/change_loop.h"
+#include "server/features/nacos/naming/writes.h"
+
+namespace nacos {
+
+// Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
+inline constexpr std::chrono::seconds kSessionTtl{60};
+inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
+
+using KeysByLease = std::map<int64_t, std::set<std::string>>;
+
+// The result of KeysOfAddress, or none if `own_lease` has the address.
+std::map<int64_t, std::string> EarlierKeysOf(const server::State& state, const std::string& key,
+                                             int64_t own_lease);
+// Adds those that stand for an instance which a connection cannot write. False if there are none.
+bool AddNeededKeys(const server::State& state, const std::string& key, std::string_view value,
+                   int64_t own_lease, KeysByLease* needed);
+
+class EarlierLeases {
+ public:
+  // Both must outlive this.
+  EarlierLeases(const NamingParts* parts, ChangeLoop* loop) : parts_(*parts), loop_(*loop) {}
+
+  bool is_idle() const { return needed_.empty() && unneeded_since_.empty(); }
+  bool IsDue() const { return parts_.gate->Now() >= due_at_; }
+  // Gets the needed keys of all connections of this member. Before `counts_from`, clients may have
+  // been unable to ask for their keys.
+  void Keep(const KeysByLease& needed, base::TimePoint counts_from);
+  // Renews these at once, because their leases may be about to end.
+  void Add(const KeysByLease& needed);
+  const KeysByLease& needed() const { return needed_; }
+
+ private:
+  void Sweep(const std::vector<int64_t>& leases, const Needs& needs, base::TimePoint counts_from);
+
+  const NamingParts& parts_;
+  ChangeLoop& loop_;
+  KeysByLease needed_;
+  // By lease and key.
+  std::map<int64_t, std::map<std::string, base::TimePoint>> unneeded_since_;
+  base::TimePoint due_at_;
+  // When a member last failed to say what its clients need.
+  base::TimePoint failed_at_;
+};
+
+}  // namespace nacos

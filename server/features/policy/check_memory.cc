@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/features/policy/check_memory.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "base/free_pages.h"
+#include "base/values/bounds.h"
+
+namespace server::policy {
+
+size_t TreeBytesOf(std::string_view text) {
+  constexpr size_t kNodeBytes = 300;
+  size_t nodes = 0;
+  char last = ' ';
+  for (const char c : text) {
+    // Each node needs a sign before it.
+    if (c == '\n' || c == '\r' || c == ',' || c == '[' || c == '{' || c == '.' ||
+        (c == ' ' && last == '-'))
+      ++nodes;
+    // An alias of YAML can stand for all before it.
+    if (last == '*' && (absl::ascii_isalnum(c) || c == '_'))
+      nodes = std::min(2 * nodes, values::kTreeNodesMax);
+    last = c;
+  }
+  return 4 * text.size() + kNodeBytes * std::min(nodes, values::kTreeNodesMax);
+}
+
+size_t CheckMemory::Take(size_t bytes) {
+  // The number of threads bounds the small ones, and the largest leaves room for usual ones.
+  if (bytes <= bytes_max_ / 32) return 0;
+  bytes = std::min(bytes, bytes_max_ / 4 * 3);
+  std::unique_lock lock(mutex_);
+  freed_.wait(lock, [&] { return bytes_ + bytes <= bytes_max_; });
+  bytes_ += bytes;
+  return bytes;
+}
+
+void CheckMemory::Return(size_t bytes) {
+  if (bytes == 0) return;
+  base::ReleaseFreePages();
+  const std::lock_guard lock(mutex_);
+  bytes_ -= bytes;
+  freed_.notify_all();
+}
+
+}  // namespace server::policy

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "server/features/policy/write_checks.h"
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/strings/str_join.h"
+#include "base/status.h"
+#include "common/violation_text.h"
+#include "server/features/policy/approved_write.h"
+#include "server/replica/errors.h"
+#include "store/format/errors.h"
+#include "store/kv/txn.h"
+#include "store/policy/plans.h"
+#include "store/policy/policy_state.h"
+#include "store/policy/review.h"
+
+namespace server::policy {
+namespace {
+
+using etcdserverpb::InternalRaftRequest;
+using etcdserverpb::PutRequest;
+using TestPut = absl::FunctionRef<bool(const PutRequest&)>;
+
+// Leaves out the puts that keep their value.
+bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
+  const auto is_new = [&](const PutRequest& put) { return !put.ignore_value() && test(put); };
+  return command.has_put() ? is_new(command.put()) : store::HasPut(command.txn(), is_new);
+}
+
+}  // namespace
+
+bool WriteChecks::Concerns(const InternalRaftRequest& command) const {
+  if (command.policy().has_approve()) return true;
+  bool concerns = false;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    const store::PolicySet& policies = *view->policy->policies;
+    const auto is_covered = [&](const PutRequest& put) {
+      return policies.Find(put.key(), store::ChecksValues) != nullptr;
+    };
+    concerns = !policies.empty() && AnyNewValue(command, is_covered);
+    return absl::OkStatus();
+  };
+  return state_->WithView(look).ok() && concerns;
+}
+
+std::string WriteChecks::LaneOf(const InternalRaftRequest& command) const {
+  std::set<int64_t> editions;
+  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+    const auto add = [&](std::string_view key) {
+      if (const auto* const policy = view->policy->policies->Find(key, store::ChecksValues))
+        editions.insert(policy->edition());
+      return false;
+    };
+    if (const auto* const record = view->policy->FindProposal(command.policy().approve().id()))
+      add(record->proposal().common_prefix());
+    AnyNewValue(command, [&](const PutRequest& put) { return add(put.key()); });
+    return absl::OkStatus();
+  };
+  state_->WithView(look).IgnoreError();
+  return absl::StrJoin(editions, " ");
+}
+
+void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& command, Done done) {
+  const size_t bytes = command.ByteSizeLong();
+  const std::string lane = LaneOf(command);
+  const auto check = [this, &call, &command](const absl::Status& ready) {
+    return ready.ok() ? CheckNow(call, command) : ready;
+  };
+  const auto check_when_current = [this, &call, lane, bytes, check, done] {
+    queue_->RunWhenCurrent(call, lane, bytes,
+                           [check, done](const auto& ready) { done(check(ready)); });
+  };
+  // This member may not have the proposal yet.
+  if (command.policy().has_approve()) return check_when_current();
+  queue_->Run(call, lane, bytes, [check, check_when_current, done](const absl::Status& ready) {
+    const absl::StatusOr<int64_t> checked = check(ready);
+    if (!absl::IsInvalidArgument(checked.status())) return done(checked);
+    // This member may not know yet that the policy, or the type of a Nacos configuration, has
+    // changed. Apply would not see a wrong refusal.
+    check_when_current();
+  });
+}
+
+absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
+                                              const InternalRaftRequest& command) {
+  ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
+  // With 0, apply refuses the command for its own reason, or gives it back.
+  int64_t edition = 0;
+  std::vector<Violation> found;
+  const auto check = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
+    const store::Access access(*view->auth, caller);
+    std::optional<InternalRaftRequest> approved;
+    if (command.policy().has_approve()) {
+      ASSIGN_OR_RETURN(approved,
+                       ApprovedWrite(*view, command.policy().approve().id(), access, *quota_));
+      if (!approved.has_value()) return absl::OkStatus();
+    }
+    // A stranger learns nothing about a schema, and gets no time for a check.
+    const auto is_denied = [&](const PutRequest& put) {
+      return !access.CheckWrite(put.key(), "").ok();
+    };
+    const bool is_stranger = command.policy().has_propose()
+                                 ? !CheckMayTake(store::ReviewPart::kPropose, command.txn(),
+                                                 *view->policy->policies, access)
+                                        .ok()
+                                 : AnyNewValue(command, is_denied);
+    if (is_stranger) return absl::OkStatus();
+    const store::Access writer(
+        *view->auth,
+        approved ? store::AuthorOf(*view->policy->FindProposal(command.policy().approve().id()))
+                 : caller);
+    ASSIGN_OR_RETURN(found, FindViolations(gate_->DeadlineOf(call), *view, writer,
+                                           approved ? *approved : command, 1));
+    edition = view->policy->counters.edition();
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(FromStore(state_->WithView(check)));
+  if (found.empty()) return edition;
+  return absl::InvalidArgumentError(
+      "datum: nothing was written, because a value breaks its policy: " +
+      common::TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+}
+
+absl::StatusOr<int64_t> WriteChecks::CheckRollout(const store::View& view, int64_t id) {
+  ASSIGN_OR_RETURN(
+      const auto write,
+      ApprovedWrite(view, id, store::Access(*view.auth, store::Caller::Server()), *quota_));
+  if (!write.has_value()) return store::ErrorStatus(store::Error::kNoRollout);
+  if (state_->no_space() && store::HasPut(write->txn())) return ErrorStatus(WireError::kNoSpace);
+  const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
+  ASSIGN_OR_RETURN(const auto found, FindViolations(gate_->Now() + gate_->options().request_timeout,
+                                                    view, author, *write, 1));
+  if (found.empty()) return view.policy->counters.edition();
+  return absl::InvalidArgumentError(
+      "a value breaks its policy: " +
+      common::TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+}
+
+absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
+    base::TimePoint deadline, const store::View& view, const store::Access& access,
+    const InternalRaftRequest& command, size_t most) {
+  const std::shared_ptr<const Judge> judge = JudgeFor(view);
+  const NacosTypes types(&view, command.txn());
+  const SpringFiles spring(&view, &access, command.txn());
+  std::vector<Violation> found;
+  const auto check = [&](const PutRequest& put) -> absl::Status {
+    if (gate_->stopping()) return ErrorStatus(WireError::kStopped);
+    if (gate_->Now() >= deadline) {
+      return absl::ResourceExhaustedError(
+          "datum: nothing was written, because the check of the values took too long; split the "
+          "change");
+    }
+    ASSIGN_OR_RETURN(Verdict verdict, judge->Check(put.key(), put.value(), types, spring));
+    if (verdict.violation.has_value()) found.push_back(*std::move(verdict.violation));
+    return absl::OkStatus();
+  };
+  absl::Status checked;
+  AnyNewValue(command, [&](const PutRequest& put) {
+    checked = check(put);
+    return !checked.ok() || found.size() >= most;
+  });
+  RETURN_IF_ERROR(checked);
+  return found;
+}
+
+std::shared_ptr<const Judge> WriteChecks::JudgeFor(const store::View& view) {
+  const std::lock_guard lock(mutex_);
+  if (judge_ == nullptr || &judge_->policies() != view.policy->policies.get()) {
+    judge_ = std::make_shared<Judge>(view.policy->policies, &memory_);
+  }
+  return judge_;
+}
+
+}  // namespace server::policy
