@@ -2,7 +2,6 @@
 
 #include "store/request_applier.h"
 
-#include <functional>
 #include <vector>
 
 #include "base/canary.h"
@@ -14,7 +13,6 @@
 #include "store/auth/rights.h"
 #include "store/auth/sender.h"
 #include "store/format/errors.h"
-#include "store/format/review_note.h"
 #include "store/kv/limit_check.h"
 #include "store/kv/limit_count.h"
 #include "store/kv/range.h"
@@ -86,12 +84,11 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
   if (base::Planted("expiry-of-another-term")) is_of_other_term = false;
   if (is_of_other_term) return ErrorStatus(Error::kOtherTerm);
   if (cluster_->fenced() && !PassesFence(request)) return ErrorStatus(Error::kFenced);
+  exempt_ = Exemptions::Of(request);
   SetCaller(request);
   // The member that took the command may not have known yet that the token is invalid.
   if (access_->token_is_stale()) return ErrorStatus(Error::kTokenInvalid);
   time_ms_ = static_cast<int64_t>(request.time_ms());
-  unlimited_ = caller_.is_server || request.unlimited();
-  uses_margin_ = request.uses_margin();
   checked_edition_ = request.checked_edition();
   absl::Status result = Dispatch(request);
   if (!result.ok() && response != nullptr && ErrorOf(result) == Error::kValuesNotChecked) {
@@ -102,11 +99,7 @@ absl::Status RequestApplier::Apply(const etcdserverpb::InternalRaftRequest& requ
 
 absl::Status RequestApplier::Dispatch(const etcdserverpb::InternalRaftRequest& request) {
   // First, because a proposal has a Txn that must not run.
-  if (request.has_policy()) {
-    const datum::policy::Command& command = request.policy();
-    const bool is_review = !command.has_set() && !command.has_remove() && !command.has_expire();
-    return is_review ? ChangeProposal(request) : ChangePolicies(command);
-  }
+  if (request.has_policy()) return Policies().Apply(request, response_);
   if (request.has_put()) return Put(request.put());
   if (request.has_txn()) return Txn(request);
   if (request.has_delete_range()) return DeleteRange(request.delete_range());
@@ -126,16 +119,14 @@ absl::Status RequestApplier::Dispatch(const etcdserverpb::InternalRaftRequest& r
 
 void RequestApplier::SetCaller(const etcdserverpb::InternalRaftRequest& request) {
   const etcdserverpb::RequestHeader& header = request.header();
-  // Only the server proposes something for one term.
-  const bool is_server = request.by_server() || request.in_term() != 0;
   if (auth_view_.get() != &auth_->current()) {
     auth_view_ = auth_->view();
-  } else if (caller_.is_server == is_server && IsHeaderOfCaller(header, caller_)) {
+  } else if (caller_.is_server == exempt_.rights && IsHeaderOfCaller(header, caller_)) {
     // Under load, many commands in a row have the same sender.
     return;
   }
   caller_ = CallerOfHeader(header);
-  caller_.is_server = is_server;
+  caller_.is_server = exempt_.rights;
   access_.emplace(*auth_view_, caller_);
 }
 
@@ -210,84 +201,36 @@ absl::Status RequestApplier::SetAncestry(const std::string& record) {
   return WriteMark(numbers_->applied.index.value() + 1, next.id(), pending_);
 }
 
-absl::Status RequestApplier::ChangePolicies(const datum::policy::Command& command) {
-  RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
-  RETURN_IF_ERROR(CheckAlarms(/*takes_space=*/command.has_set()));
-  if (command.has_set()) return policies_.SetPolicy(command.set());
-  return command.has_remove() ? policies_.RemovePolicy(command.remove())
-                              : policies_.Expire(retention_.clock(), time_ms_,
-                                                 cluster_->Raised(AlarmKind::kNoSpace));
+PolicyCommands RequestApplier::Policies() {
+  return PolicyCommands({.table = &policies_,
+                         .writer = this,
+                         .state = pending_,
+                         .keys = &keys_,
+                         .leases = leases_,
+                         .numbers = numbers_,
+                         .clock = &retention_.clock(),
+                         .auth = &auth_->current(),
+                         .caller = &caller_,
+                         .access = &*access_,
+                         .time_ms = time_ms_,
+                         .is_out_of_space = cluster_->Raised(AlarmKind::kNoSpace)});
 }
 
-absl::Status RequestApplier::ChangeProposal(const etcdserverpb::InternalRaftRequest& request) {
-  const datum::policy::Command& command = request.policy();
-  // A full store must still take the proposal to delete keys, and no alarm may keep a trial going.
-  if (command.steer().action() != datum::policy::SteerRequest::ABORT && !command.step().has_fail())
-    RETURN_IF_ERROR(CheckAlarms(HasPut(request.txn())));
-  // The leader writes in the name of an author, whose limits count.
-  if (command.has_step() || command.has_judge()) unlimited_ = request.unlimited();
-  ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
-  const auto write = std::bind_front(&RequestApplier::WriteApproved, this);
-  if (command.has_judge()) {
-    ASSIGN_OR_RETURN(const auto outcome, JudgeWait(parts, *leases_, command.judge(), write));
-    if (response_ != nullptr) CHECK(outcome.SerializeToString(response_));
-    return absl::OkStatus();
-  }
-  Review review(parts);
-  absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
-  if (command.has_propose()) {
-    // Nobody should review what a limit refuses already.
-    RETURN_IF_ERROR(
-        CheckMayTake(ReviewPart::kPropose, request.txn(), *policies_.state()->policies, *access_));
-    RETURN_IF_ERROR(CheckLimits(caller_.user, request.txn(), Branches{true}));
-    proposal = review.Propose(request);
-  } else if (command.has_approve()) {
-    proposal = review.Approve(request, write);
-  } else if (command.has_steer()) {
-    proposal = review.Steer(command.steer());
-  } else if (command.has_step()) {
-    proposal = review.Step(request, write);
-  } else if (command.has_reject()) {
-    proposal = review.Close(command.reject(), Proposal::REJECTED);
-  } else if (command.has_withdraw()) {
-    proposal = review.Close(command.withdraw(), Proposal::WITHDRAWN);
-  }
-  if (proposal.ok() && response_ != nullptr) CHECK(proposal->SerializeToString(response_));
-  return proposal.status();
+absl::Status RequestApplier::CheckPlan(const etcdserverpb::TxnRequest& plan) const {
+  return CheckTxn(plan, Branches{true}, Scope());
 }
 
-absl::StatusOr<Review::Parts> RequestApplier::ReviewParts() {
-  ASSIGN_OR_RETURN(const Ancestry ancestry, ReadAncestry(*pending_));
-  return Review::Parts{&policies_,
-                       pending_,
-                       &keys_,
-                       &auth_->current(),
-                       &caller_,
-                       time_ms_,
-                       !retention_.clock().samples().empty(),
-                       numbers_->revision,
-                       ParentOf(ancestry)};
+absl::Status RequestApplier::CheckPlanLimits(const etcdserverpb::TxnRequest& plan,
+                                             std::string_view author) const {
+  return CheckLimits(author, plan, Branches{true});
 }
 
-absl::StatusOr<int64_t> RequestApplier::WriteApproved(const Review::Write& write) {
-  const etcdserverpb::TxnRequest& plan = write.plan;
-  const std::string& author = write.author.user;
-  const Branches branches = {true};
-  // The values of an undo count already.
-  RETURN_IF_ERROR(CheckAlarms(HasPut(plan) && !write.is_undo));
-  RETURN_IF_ERROR(CheckTxn(plan, branches, Scope()));
-  RETURN_IF_ERROR(CheckLimits(author, plan, branches));
-  if (write.wait != nullptr) {
-    ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
-    RETURN_IF_ERROR(BeginWait(parts, plan, *write.wait, write.author, ""));
-  }
-  const int64_t before = numbers_->revision;
-  writer_.Begin({time_ms_, author}, write.message);
-  RETURN_IF_ERROR(operations_.Txn(plan, branches, nullptr));
+absl::Status RequestApplier::WritePlan(const etcdserverpb::TxnRequest& plan,
+                                       const std::string& author, std::string_view message) {
+  writer_.Begin({time_ms_, author}, message);
+  RETURN_IF_ERROR(operations_.Txn(plan, Branches{true}, nullptr));
   writer_.End();
-  if (numbers_->revision > before && write.has_review)
-    RETURN_IF_ERROR(policies_.AddReview(plan, author, write.message, time_ms_));
-  return numbers_->revision;
+  return absl::OkStatus();
 }
 
 template <typename... Writes>
@@ -304,7 +247,7 @@ absl::Status RequestApplier::CheckPolicies(const Writes&... writes) const {
 
 template <typename... Writes>
 absl::Status RequestApplier::CheckLimits(std::string_view user, const Writes&... writes) const {
-  if (!limits_->counts() || unlimited_) return absl::OkStatus();
+  if (!limits_->counts() || exempt_.limits) return absl::OkStatus();
   return LimitCheck(limits_, &writer_, &keys_, user, response_ != nullptr).Check(writes...);
 }
 
@@ -336,7 +279,7 @@ CheckScope RequestApplier::Scope() const {
 
 absl::Status RequestApplier::CheckAlarms(bool takes_space) const {
   if (cluster_->Raised(AlarmKind::kCorrupt)) return ErrorStatus(Error::kCorrupt);
-  if (takes_space && !uses_margin_ && cluster_->Raised(AlarmKind::kNoSpace))
+  if (takes_space && !exempt_.quota && cluster_->Raised(AlarmKind::kNoSpace))
     return ErrorStatus(Error::kNoSpace);
   return absl::OkStatus();
 }
@@ -376,34 +319,17 @@ absl::Status RequestApplier::DeleteRange(const etcdserverpb::DeleteRangeRequest&
 
 absl::Status RequestApplier::Txn(const etcdserverpb::InternalRaftRequest& request) {
   const etcdserverpb::TxnRequest& txn = request.txn();
-  // Like the expiry of a lease, a fact that the leader has observed must not wait for a person. It
-  // sends such a Txn only from kFormatOfWiderRegistry on.
-  const bool is_observed = request.in_term() != 0 && request.unlimited();
-  RETURN_IF_ERROR(CheckAlarms(!is_observed && HasPut(txn)));
+  RETURN_IF_ERROR(CheckAlarms(HasPut(txn)));
   RETURN_IF_ERROR(CheckRights(txn));
   ASSIGN_OR_RETURN(const Branches branches, ChooseBranches(txn, keys_));
   absl::Status checked = CheckTxn(txn, branches, Scope());
   if (base::Planted("txn-not-checked")) checked = absl::OkStatus();
   RETURN_IF_ERROR(checked);
   std::string message = request.apply_message().substr(0, kMessageBytesMax);
-  absl::Status allowed = is_observed ? absl::OkStatus() : CheckPolicies(txn, branches);
-  if (!allowed.ok()) {
-    const bool is_guarded =
-        ErrorOf(allowed) == Error::kReviewNeeded || ErrorOf(allowed) == Error::kStagesNeeded;
-    if (!is_guarded || request.bypass_reason().empty()) return allowed;
-    RETURN_IF_ERROR(auth_->current().CheckAdmin(caller_));
-    datum::config::Review bypass;
-    bypass.set_bypass_reason(request.bypass_reason());
-    message = MessageWithReview(message, bypass);
-  }
+  const absl::Status allowed = exempt_.policies ? absl::OkStatus() : CheckPolicies(txn, branches);
+  if (!allowed.ok()) RETURN_IF_ERROR(Policies().Bypass(allowed, request, &message));
   RETURN_IF_ERROR(CheckLimits(caller_.user, txn, branches));
-  if (request.has_wait() && branches.front()) {
-    ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
-    const absl::Status begun =
-        BeginWait(parts, txn, request.wait(), caller_, request.bypass_reason());
-    // datumctl then waits by itself.
-    if (ErrorOf(begun) != Error::kTooManyWaits) RETURN_IF_ERROR(begun);
-  }
+  if (request.has_wait() && branches.front()) RETURN_IF_ERROR(Policies().BeginWaitOfTxn(request));
   etcdserverpb::TxnResponse answer;
   answer.set_succeeded(branches.front());
   writer_.Begin({time_ms_, caller_.user}, message);

@@ -17,6 +17,7 @@
 #include "proto/etcd/raft_internal.pb.h"
 #include "raft/core/types.h"
 #include "store/auth/auth_table.h"
+#include "store/exemptions.h"
 #include "store/format/applied_record.h"
 #include "store/kv/answer_budget.h"
 #include "store/kv/change_writer.h"
@@ -24,14 +25,14 @@
 #include "store/kv/limit_table.h"
 #include "store/kv/operations.h"
 #include "store/members/cluster_record.h"
+#include "store/policy/policy_commands.h"
 #include "store/policy/policy_table.h"
-#include "store/policy/review.h"
 #include "store/versions/key_space.h"
 #include "store/versions/pending_writes.h"
 
 namespace store {
 
-class RequestApplier {
+class RequestApplier final : private PlanWriter {
  public:
   // The parts of a response header that do not change.
   struct Identity {
@@ -73,11 +74,8 @@ class RequestApplier {
   absl::Status ChangeRetention(const datum::retention::Command& command);
   absl::Status SetFence(bool fenced);
   absl::Status SetAncestry(const std::string& record);
-  absl::Status ChangePolicies(const datum::policy::Command& command);
-  absl::Status ChangeProposal(const etcdserverpb::InternalRaftRequest& request);
-  absl::StatusOr<Review::Parts> ReviewParts();
-  // A Review::WritePlan.
-  absl::StatusOr<int64_t> WriteApproved(const Review::Write& write);
+  // For the current request.
+  PolicyCommands Policies();
   // kReviewNeeded, or an error of PolicyCheck. The arguments are those of PolicyCheck::Add.
   template <typename... Writes>
   absl::Status CheckPolicies(const Writes&... writes) const;
@@ -89,9 +87,12 @@ class RequestApplier {
   template <typename... Writes>
   absl::Status CheckLimits(std::string_view user, const Writes&... writes) const;
   absl::Status ChangeAlarm(const etcdserverpb::AlarmRequest& request);
-  // Returns kCorrupt while a CORRUPT alarm is raised. If `takes_space` is true, returns kNoSpace
-  // while a NOSPACE alarm is raised.
-  absl::Status CheckAlarms(bool takes_space) const;
+  absl::Status CheckAlarms(bool takes_space) const override;
+  absl::Status CheckPlan(const etcdserverpb::TxnRequest& plan) const override;
+  absl::Status CheckPlanLimits(const etcdserverpb::TxnRequest& plan,
+                               std::string_view author) const override;
+  absl::Status WritePlan(const etcdserverpb::TxnRequest& plan, const std::string& author,
+                         std::string_view message) override;
   CheckScope Scope() const;
 
   // Fills in the header of `message` and encodes it. Errors: kAnswerTooLarge.
@@ -125,9 +126,7 @@ class RequestApplier {
   std::shared_ptr<const AuthView> auth_view_;
   int64_t time_ms_ = 0;
   int64_t checked_edition_ = 0;
-  // Limits of keys and bytes do not refuse the request.
-  bool unlimited_ = false;
-  bool uses_margin_ = false;
+  Exemptions exempt_;
   std::string* response_ = nullptr;
 };
 
