@@ -37,10 +37,10 @@ constexpr base::Duration kDrainPatience = std::chrono::milliseconds(250);
 // The calls of a standby only read, and a promotion may be waiting.
 constexpr base::Duration kStandbyStopGrace = std::chrono::milliseconds(200);
 
-HealthSources ProbesOf(LocalMember* member, const HistoryWatch* history) {
+HealthSources ProbesOf(LocalMember* member, const RivalWatch* rivals) {
   HealthSources sources = HealthOf(&member->replica, &member->state, &member->clock,
                                    &member->start_tasks, member->config.learner_serves);
-  sources.waits_for_restarts = [=] { return history->waits_for_restarts(); };
+  sources.waits_for_restarts = [=] { return rivals->waits_for_restarts(); };
   return sources;
 }
 
@@ -57,10 +57,10 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
       archiving_(&member_, &calls_, std::move(archive),
                  std::bind_front(signals.restart, base::Duration::zero())),
       auto_membership_(AutoMembership::Of(&member_)),
-      history_({&member_, &calls_.gate, [this] { return services_.format_raises_soon(); },
-                std::bind_front(signals.restart, base::Duration::zero())},
-               std::move(notes)),
-      probes_(ProbesOf(&member_, &history_)),
+      rivals_({&member_, &calls_.gate, [this] { return services_.format_raises_soon(); },
+               std::bind_front(signals.restart, base::Duration::zero())},
+              std::move(notes)),
+      probes_(ProbesOf(&member_, &rivals_)),
       gateway_(GatewayOptionsOf(config, &member_.state, &calls_.long_work), &calls_.registry,
                &member_.clock),
       router_({config.cors, config.host_whitelist}, &probes_,
@@ -72,7 +72,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   calls_.AddCheck([this] { gateway_.EndOverdue(); });
   calls_.registry.AddUnary(kInspectMethod,
                            [this](const rpc::Call&, const std::string&, rpc::UnaryDone done) {
-                             history_.Inspect(std::move(done));
+                             rivals_.Inspect(std::move(done));
                            });
   calls_.Seal();
   RegisterStanding(&member_.peer_registry, [this] {
@@ -82,7 +82,7 @@ App::App(const Config& config, std::unique_ptr<Storage> storage, TlsContexts tls
   });
   ServerMetrics::Parts measured =
       MetricsPartsOf(&member_, &calls_, &services_, &archiving_, &listeners_, &probes_);
-  measured.history_conflict = [this] { return history_.hears_rival(); };
+  measured.history_conflict = [this] { return rivals_.hears_rival(); };
   measured.write_features = [this](MetricsPage* page) {
     for (const auto& feature : features_) feature->WriteMetrics(page);
   };
@@ -198,7 +198,7 @@ absl::Status App::StartParts(Listeners::Reserved reserved) {
   services_.Start();
   for (const auto& feature : features_) feature->Start();
   announcer_.Start();
-  history_.Start();
+  rivals_.Start();
   if (auto_membership_ != nullptr) auto_membership_->Start();
   return absl::OkStatus();
 }
@@ -224,7 +224,7 @@ void App::Stop() {
   if (!is_standby) listeners_.Drain(kDrainPatience);
 
   announcer_.Stop();
-  history_.Stop();
+  rivals_.Stop();
   if (auto_membership_ != nullptr) auto_membership_->Stop();
   services_.BeginStop();
   calls_.BeginStop();
@@ -236,7 +236,7 @@ void App::Stop() {
   });
 
   announcer_.Join();
-  history_.Join();
+  rivals_.Join();
   if (auto_membership_ != nullptr) auto_membership_->Join();
   for (size_t i = features_.size(); i-- > 0;) features_[i]->FinishStop();
   calls_.FinishStop();

@@ -22,9 +22,9 @@
 #include "server/parts/auto_membership.h"
 #include "server/parts/client_calls.h"
 #include "server/parts/feature.h"
-#include "server/parts/history_watch.h"
 #include "server/parts/listeners.h"
 #include "server/parts/local_member.h"
+#include "server/parts/rival_watch.h"
 #include "server/parts/services.h"
 
 namespace server {
@@ -82,7 +82,7 @@ class App {
   Features features_;
   // Null without --auto-members.
   const std::unique_ptr<AutoMembership> auto_membership_;
-  HistoryWatch history_;
+  RivalWatch rivals_;
   HealthHandlers probes_;
   Gateway gateway_;
   Router router_;

@@ -15,8 +15,8 @@
 namespace server {
 namespace {
 
-// The members of a new cluster wait for each other for a moment. An open port would mislead
-// scripts.
+// The port opens only after this wait. The members of a new cluster wait briefly for each other,
+// and scripts would take an open port for a ready member.
 constexpr base::Duration kShortWait = std::chrono::seconds(1);
 
 }  // namespace

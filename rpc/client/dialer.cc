@@ -28,7 +28,7 @@ void CallFrom(const std::string& source, int descriptor) {
   if (source.empty()) return;
   const auto places = PlacesWithoutLookup(absl::StrCat(HostOf(source), ":0"));
   if (!places.ok()) return;
-  const Place& place = places->front();
+  const ResolvedAddress& place = places->front();
   std::ignore = bind(descriptor, reinterpret_cast<const sockaddr*>(&place.address), place.length);
 }
 
@@ -39,7 +39,7 @@ class Attempt final : public Loop::Participant {
 
   // `end` is called once.
   // `tls` may be null.
-  Attempt(Loop* loop, std::string address, std::vector<Place> places, TlsContext* tls,
+  Attempt(Loop* loop, std::string address, std::vector<ResolvedAddress> places, TlsContext* tls,
           std::set<std::string>* refused_by, base::Duration timeout, End end)
       : loop_(*loop),
         address_(std::move(address)),
@@ -65,7 +65,7 @@ class Attempt final : public Loop::Participant {
       return end_(this, absl::UnavailableError(
                             absl::StrCat("cannot connect to ", address_, ": ", strerror(reason_))));
     }
-    const Place& place = places_[next_++];
+    const ResolvedAddress& place = places_[next_++];
     fd_ = socket(place.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd_ < 0) return Fail(errno);
     const int yes = 1;
@@ -116,7 +116,7 @@ class Attempt final : public Loop::Participant {
 
   Loop& loop_;
   const std::string address_;
-  const std::vector<Place> places_;
+  const std::vector<ResolvedAddress> places_;
   TlsContext* const tls_;
   std::set<std::string>* const refused_by_;
   const base::Duration timeout_;
@@ -147,7 +147,8 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
   if (secure && tls == nullptr) {
     return done(absl::UnavailableError(absl::StrCat(url, ": there is no TLS configuration")));
   }
-  const auto connect = [this, address, tls, timeout, done = std::move(done)](Places places) {
+  const auto connect = [this, address, tls, timeout,
+                        done = std::move(done)](ResolvedAddresses places) {
     if (!places.ok()) return done(places.status());
     auto attempt = std::make_unique<Attempt>(
         &loop_, address, *std::move(places), tls, &refused_by_, timeout,
@@ -159,9 +160,9 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
     attempts_.emplace(raw, std::move(attempt));
     raw->TryNext();
   };
-  Places numeric = PlacesWithoutLookup(address);
+  ResolvedAddresses numeric = PlacesWithoutLookup(address);
   if (numeric.ok()) return connect(std::move(numeric));
-  LookUp(address, this, [this, connect](const Places& places) {
+  LookUp(address, this, [this, connect](const ResolvedAddresses& places) {
     loop_.Run([connect, places] { connect(places); });
   });
 }

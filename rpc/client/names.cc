@@ -26,8 +26,8 @@ constexpr int kReuseFactor = 10;
 constexpr base::Duration kReuseMax = std::chrono::seconds(5);
 
 struct Lookup {
-  std::multimap<const void*, std::function<void(const Places&)>> waiting;
-  Places places;
+  std::multimap<const void*, std::function<void(const ResolvedAddresses&)>> waiting;
+  ResolvedAddresses places;
   // kForever while the thread runs.
   base::TimePoint valid_until = base::kForever;
 };
@@ -44,17 +44,17 @@ Lookups& AllLookups() {
   return *lookups;
 }
 
-Places PlaceOfFile(const std::string& address) {
+ResolvedAddresses PlaceOfFile(const std::string& address) {
   const absl::StatusOr<sockaddr_un> file = SocketFileAddress(SocketFilePath(address));
   if (!file.ok()) return absl::UnavailableError(file.status().message());
-  std::vector<Place> places(1);
+  std::vector<ResolvedAddress> places(1);
   places[0].length = sizeof(*file);
   std::memcpy(&places[0].address, &*file, sizeof(*file));
   return places;
 }
 
 // Blocks while it looks up a name. `flags` are those of getaddrinfo(3).
-Places FindPlaces(const std::string& address, int flags) {
+ResolvedAddresses FindPlaces(const std::string& address, int flags) {
   if (IsSocketFile(address)) return PlaceOfFile(address);
   const size_t colon = address.rfind(':');
   if (colon == std::string::npos) {
@@ -70,9 +70,9 @@ Places FindPlaces(const std::string& address, int flags) {
     return absl::UnavailableError(
         absl::StrCat("cannot find the address of ", host, ": ", gai_strerror(failure)));
   }
-  std::vector<Place> places;
+  std::vector<ResolvedAddress> places;
   for (const addrinfo* each = first; each != nullptr; each = each->ai_next) {
-    Place& place = places.emplace_back();
+    ResolvedAddress& place = places.emplace_back();
     place.length = each->ai_addrlen;
     std::memcpy(&place.address, each->ai_addr, each->ai_addrlen);
   }
@@ -83,7 +83,7 @@ Places FindPlaces(const std::string& address, int flags) {
 void RunLookup(const std::string& address) {
   Lookups& all = AllLookups();
   const base::TimePoint began = all.clock.Now();
-  Places places = FindPlaces(address, 0);
+  ResolvedAddresses places = FindPlaces(address, 0);
   const base::TimePoint now = all.clock.Now();
   const std::lock_guard lock(all.mutex);
   Lookup& lookup = all.by_address.at(address);
@@ -101,12 +101,12 @@ std::string HostOf(std::string_view address) {
   return host;
 }
 
-Places PlacesWithoutLookup(const std::string& address) {
+ResolvedAddresses PlacesWithoutLookup(const std::string& address) {
   return FindPlaces(address, AI_NUMERICHOST);
 }
 
 void LookUp(const std::string& address, const void* owner,
-            std::function<void(const Places&)> done) {
+            std::function<void(const ResolvedAddresses&)> done) {
   Lookups& all = AllLookups();
   const std::lock_guard lock(all.mutex);
   std::erase_if(all.by_address,

@@ -20,22 +20,23 @@
 
 namespace rpc {
 
-struct Place {
+struct ResolvedAddress {
   sockaddr_storage address = {};
   socklen_t length = 0;
 };
-using Places = absl::StatusOr<std::vector<Place>>;
+using ResolvedAddresses = absl::StatusOr<std::vector<ResolvedAddress>>;
 
 // The host in "host:port", without the brackets of an IPv6 address. The names of socket files often
 // have this form too.
 std::string HostOf(std::string_view address);
 
 // For "unix:path", and for "host:port" with an IP address. Errors: Unavailable.
-Places PlacesWithoutLookup(const std::string& address);
+ResolvedAddresses PlacesWithoutLookup(const std::string& address);
 
 // Calls `done` on any thread, unless ForgetLookups(owner) comes first. `done` must be quick, and
 // must not call these functions.
-void LookUp(const std::string& address, const void* owner, std::function<void(const Places&)> done);
+void LookUp(const std::string& address, const void* owner,
+            std::function<void(const ResolvedAddresses&)> done);
 void ForgetLookups(const void* owner);
 
 }  // namespace rpc

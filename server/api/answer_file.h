@@ -43,7 +43,7 @@ class AnswerFile final : public rpc::StoredPieces {
   void Load(size_t number, std::string* piece) const override;
 
  private:
-  struct Place {
+  struct Extent {
     uint64_t offset = 0;
     size_t bytes = 0;
   };
@@ -53,7 +53,7 @@ class AnswerFile final : public rpc::StoredPieces {
   const AnswerFileOptions& options_;
   std::unique_ptr<base::File> file_;
   // By the number of the piece.
-  std::map<size_t, Place> places_;
+  std::map<size_t, Extent> places_;
   uint64_t bytes_ = 0;
   // Stays set after a sort, whose pieces begin again at 0 bytes.
   bool is_large_ = false;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// inspect_method.h: the RPC of `datumctl inspect`. server/parts/history_watch answers it.
+// inspect_method.h: the RPC of `datumctl inspect`. server/parts/rival_watch answers it.
 
 #pragma once
 

@@ -29,6 +29,7 @@ void DirectoryGuard::EndIfMoved() const {
   const bool is_missing = stat(path_.c_str(), &found) != 0;
   if (is_missing ? errno != ENOENT : own.st_dev == found.st_dev && own.st_ino == found.st_ino)
     return;
+  // The directory was deleted, not moved. LogIsDeleted handles that.
   if (is_missing && own.st_nlink == 0) return;
   base::EndProcess(
       path_ +

@@ -23,7 +23,8 @@ class DirectoryGuard {
   DirectoryGuard& operator=(const DirectoryGuard&) = delete;
 
   void EndIfMoved() const;
-  // The process goes on then, because it may have the last copy of the data.
+  // True if the log's last segment was deleted. The process goes on then, because it may have the
+  // last copy of the data.
   bool LogIsDeleted() const;
 
  private:

@@ -19,12 +19,12 @@ namespace {
 
 constexpr char kWork[] = "/restoring";
 constexpr char kNext[] = "/next";
-// In next/. It names the place for the old files, and is removed when all are there.
+// A file in next/ that names the folder for the old files. It is removed when all are there.
 constexpr char kAsideNote[] = "/aside";
-// In next/. It tells this from a folder that somebody else has made.
+// A file that marks next/ as Datum's, so that a user's folder of that name is left alone.
 constexpr char kSwapMark[] = "/swap";
 
-// In next/. No member takes the place of the old one.
+// A file in next/ that says that no new member replaces the old one.
 constexpr char kWipeMark[] = "/wipe";
 
 absl::Status SetWipedFilesAside(const DataDir& directory, const std::string& aside) {
@@ -54,7 +54,8 @@ absl::Status SetOldFilesAside(const DataDir& directory, const std::string& aside
     return base::PosixFileSystem().SyncDirectory(path);
   }
   RETURN_IF_ERROR(directory.SetAside(names, aside));
-  // So it is a whole data directory, which older releases refuse as they did before.
+  // With its format file, the set-aside folder is a whole data directory, which older releases
+  // refuse as before.
   ASSIGN_OR_RETURN(const auto old, DataDir::Open(aside));
   return old->RaiseFormat(directory.format());
 }
@@ -84,7 +85,7 @@ absl::Status Swap(DataDir* directory, const std::string& aside) {
 void RemoveWorkDirectory(const std::string& data_dir) {
   const std::string work = data_dir + kWork;
   if (!Exists(work + kSwapMark)) return;
-  // The mark goes last, so that the next start completes this.
+  // The mark is deleted last, so that the next start completes an interrupted removal.
   for (const std::string& name : NamesIn(work)) {
     if ("/" + name != kSwapMark) DataDir::RemoveAll(absl::StrCat(work, "/", name));
   }

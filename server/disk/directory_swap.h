@@ -24,15 +24,16 @@ absl::StatusOr<std::string> ClearWorkDirectory(const DataDir& directory);
 
 // Needs neither the lock nor free space.
 void RemoveWorkDirectory(const std::string& data_dir);
-// Where the new member must be made. Without one, the member will ask the others for its identity.
+// The directory in which the caller prepares the new member. If it stays empty, the member later
+// asks the others for an identity.
 std::string StagedDirectory(const DataDir& directory);
 
 // `more` is merged into the new identity. The old data goes to set-aside-`label`.
 absl::Status SwapDirectory(DataDir* directory, const datum::disk::Identity& more,
                            const std::string& label);
 
-// The same for an operator who has removed or replaced member/. That folder stays, and the rest of
-// the directory is as new, also its format. Requires: the directory is not locked.
+// Sets the data aside after an operator has removed or replaced member/. That folder stays, and the
+// rest of the directory is as new, also its format. Requires: the directory is not locked.
 absl::Status SwapForNothing(const std::string& data_dir, const std::string& mark,
                             const char* cause);
 

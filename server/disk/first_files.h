@@ -23,7 +23,8 @@ struct FirstFiles {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   raft::Term term;
-  // Those of the state. Both are empty if the member will get its state from the leader.
+  // The position and the members of the state. Both are empty if the member will get its state from
+  // the leader.
   raft::LogPosition position;
   store::IndexedConfiguration configuration;
   std::string data_dir_uuid = DataDir::NewUuid();

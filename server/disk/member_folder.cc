@@ -57,7 +57,7 @@ bool HasFileEndingWith(const std::string& directory, const char* suffix) {
   return false;
 }
 
-// The second name keeps the database when the first one is replaced.
+// Links etcd's database to a second name, which keeps it when the placeholder replaces the first.
 absl::Status KeepDatabase(const MemberFolder& folder, const std::string& number) {
   const std::string kept = folder.kept_database();
   std::error_code error;
@@ -87,7 +87,8 @@ absl::StatusOr<MemberFolder> MemberFolder::Read(const std::string& data_dir) {
   if (head.ok() && absl::StartsWith(*head, kPlaceholderHead)) {
     folder.kind = Kind::kPlaceholder;
     folder.number = head->substr(strlen(kPlaceholderHead), kNumberDigits);
-    // Beside a claimed placeholder, that folder is the leftover of a copy.
+    // If the mark matches the placeholder, a start has used it already, and member/restored is only
+    // left over from a copy.
     if (folder.number != folder.mark && Exists(folder.restored())) folder.kind = Kind::kRestored;
   } else if (head.ok() || HasFileEndingWith(folder.log(), ".wal") ||
              Exists(folder.kept_database())) {

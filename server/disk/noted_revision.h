@@ -16,7 +16,8 @@ namespace server {
 // The directory itself, and its set-aside folders.
 std::vector<std::string> DataFoldersIn(const std::string& data_dir);
 
-// The highest one of all these folders. It opens no state and no log, so each start can afford it.
+// The highest revision noted in any of these folders. It opens no state and no log, so each start
+// can afford it.
 int64_t NotedRevision(const std::string& data_dir);
 
 }  // namespace server

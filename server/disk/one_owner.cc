@@ -22,7 +22,8 @@
 namespace server {
 namespace {
 
-// By the path within the data directory. The log itself reports a segment that is damaged.
+// The generation number of each segment, by its path. That number shows which directory has written
+// the segment. Damaged segments are left to the log's own checks.
 std::map<std::string, uint64_t> GenerationsIn(const std::string& data_dir) {
   base::PosixFileSystem files;
   std::map<std::string, uint64_t> generations;
@@ -86,7 +87,7 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
     // An older release may have written segments since.
     if (notes.boots() != (*promises)->boots()) notes.clear_segments();
   }
-  // The files of other members follow from the same entries.
+  // Files of other members of this cluster are accepted, because they follow from the same entries.
   std::set<std::string> owners;
   if (self.member_id() != 0) owners.insert(self.data_dir_uuid());
   if (self.member_id() != 0 && !notes.has_roster()) {
@@ -115,7 +116,7 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
 
 void NoteSegments(const std::string& data_dir, const std::string& uuid,
                   datum::start::Notes* notes) {
-  // A segment that is missing now may be put back.
+  // Earlier numbers stay noted, because a segment that is missing now may be put back.
   auto* const noted = notes->mutable_segments()->mutable_generations();
   for (const auto& [name, generation] : GenerationsIn(data_dir)) {
     if (!HasWritten(generation, uuid) && std::ranges::count(*noted, generation) == 0)

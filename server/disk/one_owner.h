@@ -20,8 +20,8 @@ absl::Status CheckOneOwner(const std::string& data_dir);
 // Makes later checks accept the present segments of the directory with this uuid.
 void NoteSegments(const std::string& data_dir, const std::string& uuid, datum::start::Notes* notes);
 
-// While this file exists, CheckOneOwner accepts the directory. The name depends on the other files,
-// so a forgotten consent does not cover later ones.
+// The file by which an operator makes CheckOneOwner accept the directory. Its name depends on the
+// present files, so a forgotten trust file does not cover later ones.
 std::string TrustFileOf(const std::string& data_dir);
 
 }  // namespace server

@@ -16,7 +16,8 @@
 
 namespace server {
 
-// `first_in_log` is that of snapshot_transfer.proto.
+// `first_in_log` is the first index in the sender's log. A sender gives it only when it has checked
+// its files, and only then may this member give up its state.
 // Errors: ResourceExhausted if `bytes` do not fit; Aborted if they would with `first_in_log`.
 // Nothing has changed then.
 absl::Status MakeRoomForSnapshot(Storage* storage, uint64_t bytes, raft::Index first_in_log);

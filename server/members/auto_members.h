@@ -30,7 +30,7 @@ struct WantedMembers {
   bool Keeps(const std::vector<std::string>& peer_urls) const;
 
   std::vector<std::string> patterns;
-  // Canonical.
+  // The listed peer URLs, in canonical form.
   std::set<std::string> urls;
 };
 

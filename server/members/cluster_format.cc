@@ -97,8 +97,8 @@ std::optional<PeerBuild> ClusterFormat::BuildOf(uint64_t id) const {
   return id == parts_.gate->options().member_id ? own_ : parts_.build_of(id);
 }
 
-// One member is not enough: the others may have run an older release for a year before its first
-// start. They cannot have done that without a majority.
+// A cluster is new if a majority still runs the processes that formed it. One new member proves
+// nothing: the others may have run an older release for a year before its first start.
 bool ClusterFormat::IsNew(const Status& status) const {
   const auto began = [this](const MemberBuild& member) {
     return BuildOf(member.id()).value_or(PeerBuild()).began_cluster;

@@ -31,7 +31,7 @@ class ClusterFormat {
  public:
   struct Parts {
     const Gate* gate;
-    // Both as applied.
+    // The format and the members in the applied state.
     std::function<base::Format()> format;
     std::function<Membership()> membership;
     // See DataDir::format.

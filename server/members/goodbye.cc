@@ -16,7 +16,8 @@ namespace server {
 namespace {
 
 constexpr char kStopsToo[] = "stops";
-// A guess about the operator's aim must not leave the data on fewer members.
+// The removal only guesses that the operator wants a smaller cluster, so it never leaves fewer
+// voters than this.
 constexpr size_t kVotersLeftMin = 3;
 constexpr base::Duration kGoodbyeLifetime = std::chrono::minutes(1);
 // If the whole cluster stops, the others have got their signals by then.
@@ -33,7 +34,7 @@ Goodbye::Goodbye(Parts parts)
       poll_(parts_.peers, "/datum.Peer/Goodbye", std::bind_front(&Goodbye::Hear, this)) {}
 
 void Goodbye::Say() {
-  // Before the first question. So of two members that stop at once, at least one knows of both.
+  // Set before asking the others. So if two members stop at once, at least one knows of both.
   stops_ = true;
   const base::TimePoint began = parts_.clock->Now();
   // The loop does not wait for a removal, because a member may never apply its own.
@@ -90,7 +91,8 @@ Goodbye::Voters Goodbye::TellVoters(const Membership& membership) {
       // It is slow, or runs an older release.
       if (is_connected(id)) voters.staying.insert(id);
     } else if (!absl::IsUnimplemented(answer.status())) {
-      // Otherwise it has started again and waits, for example for a restore.
+      // The member has said goodbye and is gone. Unimplemented would mean that it has started again
+      // and waits, for example for a restore.
       voters.stopped.insert(id);
     }
   }

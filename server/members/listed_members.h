@@ -39,7 +39,7 @@ rpc::UnaryHandler WithIntroductionLimit(rpc::UnaryHandler handler);
 // For IntroduceResponse.token_hash.
 std::string TokenHash(const Config& config);
 
-// It changes nothing. The answers say whether `member_id` was removed.
+// A request that only asks for a member's card. The answers say whether `member_id` was removed.
 datum::peer::IntroduceRequest LookRequest(uint64_t member_id);
 inline constexpr base::Duration kLookTimeout = std::chrono::seconds(1);
 
@@ -59,8 +59,8 @@ class ListedMembers {
   // Replaces the list. Connections to the addresses that stay are kept.
   void List(const UrlsByName& listed);
 
-  // Both call all at once, except those for which there is no request. They return early after an
-  // answer that is enough, without the answers that are missing then.
+  // Call and Ask send to all members at once, except those for which `request_for` returns nothing.
+  // They return early, without the missing answers, when `is_enough` accepts an answer.
   using Replies = std::map<std::string, absl::StatusOr<std::string>>;
   Replies Call(
       const char* method,

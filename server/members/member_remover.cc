@@ -58,7 +58,7 @@ void MemberRemover::RemoveUnlisted(const RemoveUnlistedRequest& request,
       wanted_.patterns, {{"", {request.peer_urls().begin(), request.peer_urls().end()}}});
   const Membership membership = parts_.state->membership();
   const Member* const self = membership.Find(parts_.replica->status().self.value());
-  // The change reads this member's state first. So one voter that stays is known to have the data.
+  // The removal reads this member's state first. So one voter that stays is known to have the data.
   if (request.cluster_id() != parts_.cluster_id || self == nullptr || self->is_learner ||
       !wanted.Keeps(self->peer_urls)) {
     return done(absl::FailedPreconditionError("this member is no voter that would stay"), "");
@@ -155,7 +155,8 @@ void MemberRemover::RunOnce() {
     }
   }
   const raft::NodeStatus node = parts_.replica->status();
-  // Later, the list of this member may be older than the cluster.
+  // Unlisted voters are removed only shortly after the start. Later, this member's
+  // --initial-cluster may be outdated.
   starts_ &= !unlisted.empty() && !node.is_learner && now < *current_since_ + kStartPatience;
   if (starts_)
     return RemoveAbsent(unlisted, kVoterPatience, "it is absent, and not in --initial-cluster");

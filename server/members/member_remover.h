@@ -53,7 +53,7 @@ class MemberRemover {
   void RemoveOne(std::function<bool(const Member&)> leaving, const char* cause, Done done) const;
 
  private:
-  // Those of `ids` that have been absent for so long.
+  // Removes one member of `ids` that has been absent for `patience`.
   void RemoveAbsent(const std::set<uint64_t>& ids, base::Duration patience,
                     const char* cause) const;
   void RemoveUnlisted(const datum::peer::RemoveUnlistedRequest& request,

@@ -26,7 +26,7 @@ namespace wire = ::datum::snapshot;
 constexpr size_t kPieceBytes = 1 << 20;
 // Pings find a dead peer sooner.
 constexpr base::Duration kPiecePatience = std::chrono::minutes(3);
-// For each piece that is under way before it. One takes 8.4 s at 1 Mbit/s.
+// More time for each earlier piece that is still under way. One takes 8.4 s at 1 Mbit/s.
 constexpr base::Duration kQueuePatience = std::chrono::seconds(10);
 constexpr base::Duration kSpacePatience = std::chrono::seconds(30);
 
@@ -74,7 +74,8 @@ class Sending {
         snapshot_.format == base::kUnstatedFormat ? "SnapshotBegin" : "SnapshotBeginWithFormat";
     absl::Status began = Call(method, begin, &began_);
     if (!absl::IsAborted(began)) return began;
-    // The peer will give up its state. One damaged file here must not cost two states.
+    // The peer has room only if it gives up its own state. So all files are checked first: a
+    // damaged file here must not cost both states.
     for (const store::SnapshotFile& file : files) {
       ASSIGN_OR_RETURN(auto source,
                        store::SnapshotSource::Open(&files_, snapshot_.directory, file));
@@ -87,8 +88,8 @@ class Sending {
     return Call(method, begin, &began_);
   }
 
-  // A checkpoint keeps the files that the state has deleted since. The next transfer goes on with a
-  // new one.
+  // A checkpoint keeps files that the state has since deleted, and so can fill the disk. A slow
+  // transfer to a learner is then ended, and the next one uses a new checkpoint.
   absl::Status CheckSpace() {
     if (sent_bytes_ == 0) sends_since_ = clock_.Now();
     if (!snapshot_.peer.is_learner || clock_.Now() < sends_since_ + kSpacePatience ||
@@ -158,7 +159,7 @@ class Sending {
 
   absl::Status Call(const std::string& method, const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* response) {
-    // An end that follows a lost piece would discard all pieces.
+    // Waits for all earlier calls, because SnapshotEnd after a lost piece would discard all pieces.
     RETURN_IF_ERROR(AwaitAllBut(0));
     RETURN_IF_ERROR(Start(method, request));
     ASSIGN_OR_RETURN(const std::string answer, std::exchange(answers_, {}).front().get());
@@ -185,7 +186,7 @@ class Sending {
 
 absl::StatusOr<raft::LogPosition> SendCheckpoint(const OutgoingSnapshot& snapshot) {
   absl::StatusOr<raft::LogPosition> sent = Sending(snapshot, UINT32_MAX).Run();
-  // A proxy may have changed the order of the pieces.
+  // A proxy may have reordered the pieces, so the second attempt sends one at a time.
   const bool is_refused =
       absl::IsInvalidArgument(sent.status()) || absl::IsFailedPrecondition(sent.status());
   return is_refused ? Sending(snapshot, 1).Run() : sent;

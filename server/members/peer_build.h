@@ -15,7 +15,7 @@
 
 namespace server {
 
-// The defaults describe the release that says nothing.
+// The defaults describe release 0.1, which sends none of these fields.
 struct PeerBuild {
   std::string version = "0.1.0 or older";
   base::Format newest_format = base::kUnstatedFormat;

@@ -32,13 +32,13 @@ namespace server {
 namespace {
 
 constexpr base::Duration kShrinkPause = std::chrono::milliseconds(200);
-// Both begin again with each removal.
+// How long to wait for a first answer, and for a removal. Both times restart after each removal.
 constexpr base::Duration kSilencePatience = std::chrono::seconds(5);
 constexpr base::Duration kShrinkPatience = std::chrono::seconds(20);
 constexpr base::Duration kShrinkCallTimeout = std::chrono::seconds(7);
 
 // The cluster, as one round of answers shows it.
-struct ClusterSight {
+struct ObservedCluster {
   uint64_t cluster_id = 0;
   // Of the member whose answer counts.
   std::string address;
@@ -54,13 +54,14 @@ struct ClusterSight {
   // Why others have not answered.
   std::vector<std::string> errors;
 
-  // Without a leader there is no quorum to lose, but one must stay possible.
+  // Whether the cluster works after the unlisted members stop. Without a leader, it is enough that
+  // a quorum could return.
   bool keeps_quorum() const { return (has_leader ? present.size() : staying) > voters / 2; }
 };
 
-ClusterSight SightOf(const Config& config, const WantedMembers& wanted,
-                     const std::vector<ListedMembers::Answered>& answers) {
-  ClusterSight sight;
+ObservedCluster Observe(const Config& config, const WantedMembers& wanted,
+                        const std::vector<ListedMembers::Answered>& answers) {
+  ObservedCluster cluster;
   const datum::peer::IntroduceResponse* best = nullptr;
   // Older releases send no hash.
   const auto is_ours = [&](const datum::peer::IntroduceResponse& answer) {
@@ -72,33 +73,33 @@ ClusterSight SightOf(const Config& config, const WantedMembers& wanted,
   std::map<uint64_t, std::string> addresses;
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok()) {
-      sight.errors.emplace_back(answer.status().message());
+      cluster.errors.emplace_back(answer.status().message());
       continue;
     }
     if (answer->members().empty()) continue;
     if (is_ours(*answer)) addresses[answer->answerer()] = address;
     if (best != nullptr && rank(*answer) < rank(*best)) continue;
     best = &*answer;
-    sight.address = address;
+    cluster.address = address;
   }
-  if (best == nullptr) return sight;
-  sight.cluster_id = best->cluster_id();
-  sight.has_our_token = is_ours(*best);
-  sight.has_leader = best->leader() != 0;
-  sight.will_be_restored =
+  if (best == nullptr) return cluster;
+  cluster.cluster_id = best->cluster_id();
+  cluster.has_our_token = is_ours(*best);
+  cluster.has_leader = best->leader() != 0;
+  cluster.will_be_restored =
       !config.restore.id.empty() && std::ranges::count(best->restore_ids(), config.restore.id) == 0;
   for (const datum::peer::KnownMember& member : best->members()) {
-    sight.members.push_back(
+    cluster.members.push_back(
         {member.id(), member.name(), {member.peer_urls().begin(), member.peer_urls().end()}});
-    const bool stays = wanted.Keeps(sight.members.back().peer_urls);
-    if (!stays) sight.leaving.push_back(member.name());
+    const bool stays = wanted.Keeps(cluster.members.back().peer_urls);
+    if (!stays) cluster.leaving.push_back(member.name());
     if (member.is_learner()) continue;
-    ++sight.voters;
-    sight.staying += stays ? 1 : 0;
+    ++cluster.voters;
+    cluster.staying += stays ? 1 : 0;
     if (stays && addresses.contains(member.id()))
-      sight.present[member.id()] = addresses[member.id()];
+      cluster.present[member.id()] = addresses[member.id()];
   }
-  return sight;
+  return cluster;
 }
 
 // Empty if that member runs an older release, or has no patterns.
@@ -111,27 +112,29 @@ absl::StatusOr<std::vector<std::string>> AskForPatterns(rpc::UnaryClient* member
   return split;
 }
 
-// Flags may differ while all members are listed, because an upgrade may be about to change them.
+// Checks that the flags describe this cluster. If no member must leave, they may differ, because an
+// upgrade may be about to change them.
 // Errors: InvalidArgument; those of a call.
-absl::Status CheckFlagsFit(const ClusterSight& sight, const UrlsByName& list,
+// Errors: InvalidArgument; those of a call.
+absl::Status CheckFlagsFit(const ObservedCluster& cluster, const UrlsByName& list,
                            const WantedMembers& wanted, ListedMembers* listed) {
-  std::vector<Member> unlisted = sight.members;
+  std::vector<Member> unlisted = cluster.members;
   std::erase_if(unlisted, [&](const Member& member) {
     return std::ranges::any_of(member.peer_urls, [&](const std::string& url) {
       return wanted.urls.contains(CanonicalUrl(url));
     });
   });
   if (unlisted.empty()) return absl::OkStatus();
-  if (!sight.has_our_token) {
+  if (!cluster.has_our_token) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the member at ", sight.address, " has another --initial-cluster-token"));
+        absl::StrCat("the member at ", cluster.address, " has another --initial-cluster-token"));
   }
   const auto is_covered = [&](const Member& member) {
     return MatchesPatterns(wanted.patterns, member.peer_urls);
   };
-  if (std::ranges::none_of(sight.members, is_covered))
+  if (std::ranges::none_of(cluster.members, is_covered))
     return absl::InvalidArgumentError("--auto-members matches no member of the cluster");
-  ASSIGN_OR_RETURN(const auto patterns, AskForPatterns(&listed->ClientOf(sight.address)));
+  ASSIGN_OR_RETURN(const auto patterns, AskForPatterns(&listed->ClientOf(cluster.address)));
   for (const Member& member : unlisted) {
     if (is_covered(member) && list.contains(member.name)) {
       return absl::InvalidArgumentError(absl::StrCat("--initial-cluster has a wrong URL for ",
@@ -147,9 +150,10 @@ absl::Status CheckFlagsFit(const ClusterSight& sight, const UrlsByName& list,
   return absl::OkStatus();
 }
 
-// A restore may change the token and the URLs, and leaves only the listed members.
-absl::Status RefuseFlags(const ClusterSight& sight, const absl::Status& cause) {
-  if (!sight.will_be_restored) {
+// Fails for flags that do not fit, unless a restore follows. A restore may change the token and the
+// URLs, and keeps only the listed members.
+absl::Status RefuseFlags(const ObservedCluster& cluster, const absl::Status& cause) {
+  if (!cluster.will_be_restored) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the flags do not fit the cluster: ", cause.message(), ". Keep its members running"));
   }
@@ -157,13 +161,13 @@ absl::Status RefuseFlags(const ClusterSight& sight, const absl::Status& cause) {
   return absl::OkStatus();
 }
 
-absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::string>& urls,
+absl::Status AskForRemoval(const ObservedCluster& cluster, const std::vector<std::string>& urls,
                            ListedMembers* listed) {
   datum::peer::RemoveUnlistedRequest request;
-  request.set_cluster_id(sight.cluster_id);
+  request.set_cluster_id(cluster.cluster_id);
   request.mutable_peer_urls()->Assign(urls.begin(), urls.end());
   absl::Status failure = absl::UnavailableError("no voter that would stay answers");
-  for (const auto& [id, address] : sight.present) {
+  for (const auto& [id, address] : cluster.present) {
     const auto bytes = listed->ClientOf(address).CallAndWait(
         kRemoveUnlistedMethod, {}, request.SerializeAsString(), kShrinkCallTimeout);
     failure = bytes.status();
@@ -180,11 +184,11 @@ absl::Status AskForRemoval(const ClusterSight& sight, const std::vector<std::str
       "the members run without --auto-members; give them that flag and this release first");
 }
 
-absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
-  if (sight.has_leader && (absl::IsUnimplemented(cause) || absl::IsNotFound(cause)))
-    return RefuseFlags(sight, cause);
-  const std::string names = absl::StrJoin(sight.leaving, ", ");
-  if (!sight.keeps_quorum() && !sight.will_be_restored) {
+absl::Status GiveUp(const ObservedCluster& cluster, const absl::Status& cause) {
+  if (cluster.has_leader && (absl::IsUnimplemented(cause) || absl::IsNotFound(cause)))
+    return RefuseFlags(cluster, cause);
+  const std::string names = absl::StrJoin(cluster.leaving, ", ");
+  if (!cluster.keeps_quorum() && !cluster.will_be_restored) {
     return absl::FailedPreconditionError(
         absl::StrCat("cannot remove ", names, ": ", cause.message(),
                      ". Keep them running, because the quorum needs them"));
@@ -195,8 +199,10 @@ absl::Status GiveUp(const ClusterSight& sight, const absl::Status& cause) {
   return absl::OkStatus();
 }
 
-// Silence may hide a running cluster. But a restore needs no removal, and a hook in Kubernetes also
-// runs before a first install and before a repair. The hook of chart 0.3 has no flag that says so.
+// Decides whether it is a failure that no member answers. A running cluster may only be out of
+// reach, so it usually is. The exceptions are a restore, which needs no removal, and Kubernetes,
+// whose hook also runs before a first install or a repair. There the URLs decide, because chart 0.3
+// passes no flag for it.
 absl::Status JudgeSilence(const Config& config, const std::string& cause) {
   const bool is_in_kubernetes = std::ranges::any_of(
       config.auto_members, [](const std::string& one) { return absl::StrContains(one, ".svc."); });
@@ -214,8 +220,8 @@ bool HostExists(const std::string& url) {
   return parsed.ok() && (parsed->is_file() || !Resolve(parsed->HostName()).empty());
 }
 
-// If the listed members are down, only those that leave can show that there is a cluster. Where
-// hosts are numbered, as in a StatefulSet, those are the next ones.
+// Adds the next two numbered hosts of a StatefulSet to the list. If the listed members are down,
+// only those hosts can show that a cluster exists.
 UrlsByName WithSuccessors(const UrlsByName& list, const WantedMembers& wanted) {
   UrlsByName asked = list;
   for (const auto& [name, urls] : list) {
@@ -253,28 +259,29 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
   RETURN_IF_ERROR(tls.status());
   const base::SystemClock clock;
   ListedMembers listed(asked, /*self=*/"", *tls, &clock);
-  ClusterSight sight;
+  ObservedCluster cluster;
   for (base::TimePoint since = clock.Now(); !stop_asked(); base::Pause(kShrinkPause)) {
-    ClusterSight seen = SightOf(config, wanted, listed.Look());
+    ObservedCluster seen = Observe(config, wanted, listed.Look());
     // A cluster that falls silent has still the members that it had.
-    if (seen.cluster_id != 0 || sight.cluster_id == 0) sight = std::move(seen);
-    if (sight.cluster_id == 0) {
+    if (seen.cluster_id != 0 || cluster.cluster_id == 0) cluster = std::move(seen);
+    if (cluster.cluster_id == 0) {
       if (clock.Now() < since + kSilencePatience) continue;
-      sight.errors.insert(sight.errors.begin(), "no member with data answers");
-      return JudgeSilence(config, absl::StrJoin(sight.errors, "; "));
+      cluster.errors.insert(cluster.errors.begin(), "no member with data answers");
+      return JudgeSilence(config, absl::StrJoin(cluster.errors, "; "));
     }
-    const absl::Status fits = CheckFlagsFit(sight, list, wanted, &listed);
-    if (absl::IsInvalidArgument(fits)) return RefuseFlags(sight, fits);
-    if ((fits.ok() && sight.leaving.empty()) || (sight.will_be_restored && !sight.has_leader)) {
+    const absl::Status fits = CheckFlagsFit(cluster, list, wanted, &listed);
+    if (absl::IsInvalidArgument(fits)) return RefuseFlags(cluster, fits);
+    if ((fits.ok() && cluster.leaving.empty()) ||
+        (cluster.will_be_restored && !cluster.has_leader)) {
       LOG(INFO) << "nothing to remove cause="
-                << base::Quoted(!sight.leaving.empty() ? "a restore will replace the cluster"
-                                                       : "all members are listed");
+                << base::Quoted(!cluster.leaving.empty() ? "a restore will replace the cluster"
+                                                         : "all members are listed");
       return absl::OkStatus();
     }
-    const absl::Status removed = fits.ok() ? AskForRemoval(sight, urls, &listed) : fits;
+    const absl::Status removed = fits.ok() ? AskForRemoval(cluster, urls, &listed) : fits;
     if (removed.ok()) since = clock.Now();
     if (absl::IsUnimplemented(removed) || clock.Now() > since + kShrinkPatience)
-      return GiveUp(sight, removed);
+      return GiveUp(cluster, removed);
   }
   return absl::CancelledError("ended before the members were removed");
 }

@@ -13,8 +13,9 @@
 
 namespace server {
 
-// Fails if there are unlisted members, and either its flags do not fit their cluster, or the quorum
-// needs them. Fails also if nobody answers, unless that could block an install or a repair.
+// Removes the members that --initial-cluster does not list. Fails if the flags do not fit the
+// cluster, or if members remain that the quorum needs. It also fails if no member answers, unless
+// that could block an install or a repair.
 // Errors: FailedPrecondition; Cancelled.
 absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& stop_asked);
 

@@ -19,7 +19,7 @@ constexpr size_t kJobsMax = 8 * Survey::kAskingMax;
 
 }  // namespace
 
-// Each answer has its own place, so the last one to arrive can read all without a lock.
+// Each answer has its own element, so the last one to arrive can read all without a lock.
 struct Survey::Round {
   std::vector<Reply> replies;
   std::vector<base::TimePoint> arrived_at;

@@ -26,7 +26,7 @@ struct PreparedArchive {
   archive::StandbyState standby;
 };
 
-// Those of --archive-url and --standby-of. Each may be null.
+// The object stores of --archive-url and --standby-of. Each may be null.
 struct ArchiveStores {
   // Errors: InvalidArgument for a wrong flag.
   static absl::StatusOr<ArchiveStores> Open(const Config& config);

@@ -56,7 +56,7 @@ rpc::ServerOptions PeerOptions(const Config& config, const TlsContexts& tls, con
       AddressesOf(config.listen_peer_urls, tls.for_peers, router.HandlerOf(Port::kPeer));
   options.receive_bytes_max = kPeerMessageBytesMax;
   options.concurrent_streams_max = kPeerStreamsMax;
-  // Credit returns only after half of a window.
+  // Twice the wanted size, because HTTP/2 grants new credit only after half of a window is used.
   options.window_bytes = static_cast<uint32_t>(2 * config.PeerWindowBytes());
   options.memory_bytes_max = config.rpc_memory_bytes;
   // The limit for clients is lower, so they cannot use up all connections.
@@ -129,7 +129,8 @@ absl::Status Listeners::Open(LocalMember* member, const MethodRegistry* client_m
   ASSIGN_OR_RETURN(for_peers_, rpc::Server::Start(
                                    PeerOptions(config, member->tls, router, &member->dialer.loop()),
                                    &member->peer_registry, &member->clock));
-  // One server for both, so that they share the limits on memory and connections.
+  // The ports of features join the server for clients, and so share its limits on memory and
+  // connections.
   rpc::ServerOptions options = ClientOptions(config, member->tls, router, *client_methods);
   options.reserved = std::move(reserved);
   options.is_behind = [member] { return member->replica.status().is_behind; };

@@ -181,7 +181,8 @@ void LocalMember::LoadLeases() {
 
 void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner) {
   node.Report(raft::HasCommitted{raft::NodeId(peers.identity().self), EndOf(trail.Get())});
-  // Nobody waits for a learner, because it cannot lead. Only the peer knows whether it is one.
+  // No election waits for a learner's entries, because a learner cannot lead. Only the peer knows
+  // whether it is one.
   if (!is_learner) node.Report(raft::HasCommitted{raft::NodeId(peer), EndOf(theirs)});
 }
 
@@ -310,7 +311,8 @@ void LocalMember::HandOver() {
   }
   auto handed_over = std::make_shared<std::promise<void>>();
   auto done = handed_over->get_future();
-  // The vote of this member takes two more syncs. But a service manager does not wait for ever.
+  // The new leader needs this member's vote, which takes two more syncs. The limit keeps the stop
+  // within a service manager's timeout.
   const base::Duration patience = std::max<base::Duration>(
       config.election_timeout,
       std::min<base::Duration>(2 * status.transfer_timeout - status.election_timeout,

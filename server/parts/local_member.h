@@ -95,7 +95,7 @@ class LocalMember {
   // Null on a member. A standby never starts its node, nor the parts that talk to other members.
   const std::unique_ptr<StandbyReplica> standby_replica;
   NodeReplica node_replica;
-  // One of these two.
+  // The standby's replica if there is one, and otherwise the node's.
   Replica& replica;
   StartTasks start_tasks;
   Transfers transfers;

@@ -148,7 +148,8 @@ Services::Services(LocalMember* member, ClientCalls* calls)
                    .on_installed = [this] { waiters_.WakeAll(); }});
   calls->AddCheck([this] { watches_.EndStreamsWithoutLeader(); });
   calls->AddCheck([this] {
-    // No key changes here, so they would wait for ever.
+    // A fenced or stepped-back member applies no changes, so calls that wait for a lock would wait
+    // for ever.
     if (gate_->replica().mode() == ReplicaMode::kFenced || gate_->replica().status().steps_back)
       waiters_.WakeAll();
     UpdateHealth();

@@ -17,8 +17,8 @@
 #include "base/utf8.h"
 #include "server/disk/etcd_directory.h"
 #include "server/start/cards.h"
+#include "server/start/cluster_views.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 #include "store/format/keys.h"
 
 namespace server::start {
@@ -49,22 +49,23 @@ Decision Advising(Action action, Reason reason, const std::string& cause,
   return decision;
 }
 
-// A copy has the roster of its original, so only a list ties it to the original's peers.
+// A copied directory has its original's roster. Only --initial-cluster may tie a copy to those
+// peers, or the advice would restart the members of the original cluster.
 bool AreTied(const Card& self, const Card& other) {
   const auto expects = [](const Card& one, const Card& two) {
-    return Lists(one, two.place()) || (IsRegisteredHere(one) && Claims(one, two.place()));
+    return Lists(one, two.place()) || (IsRegisteredHere(one) && HasMemberAt(one, two.place()));
   };
   return (self.token_hash() == other.token_hash() || BelongTogether(self, other)) &&
          (expects(self, other) || expects(other, self));
 }
 
-bool IsReader(const Card& card) {
+bool IsReadReplica(const Card& card) {
   const RosterMember* const member = FindMember(card.roster(), card.member_id());
   return card.is_reader() ||
          (member != nullptr && member->is_learner() && !member->votes_when_ready());
 }
 
-// A card also has other names of its address, which the member would refuse in its list.
+// The card also has aliases of the member's address, which would be invalid in --initial-cluster.
 Place ListedPlaceOf(const Card& card) {
   for (const Place& listed : card.listed()) {
     if (IsAt(listed.name(), listed.peer_urls(), card.place())) return listed;
@@ -83,8 +84,8 @@ std::string ListFlagOf(const std::vector<Place>& places) {
   return "--initial-cluster=" + absl::StrJoin(entries, ",");
 }
 
-// Without member/, the next start moves the data to a folder set-aside-NUMBER. That also works on a
-// mount point, and needs no stop.
+// If member/ is gone, the next start moves the data to a folder set-aside-NUMBER. Moving only
+// member/ also works on a mount point, and while the member runs.
 std::vector<Step> SettingAside(const Card& card) {
   const Words host = {card.place().name()};
   const std::string moved = card.data_dir() + (card.has_member_mark() ? "/member" : "");
@@ -166,7 +167,7 @@ Contents ContentsOf(const Card& card) {
 }
 
 bool HasData(const Card& card) {
-  // A founder may never have got an entry.
+  // A member of a new cluster has an id before it has any log entry.
   return card.member_id() != 0 && (!card.has_contents() || ContentsOf(card).index() != 0);
 }
 
@@ -186,8 +187,9 @@ const Card& NewestOf(const Cards& cards) {
   return **std::ranges::max_element(cards, [](const Card* a, const Card* b) {
     const auto rank = [](const Card& one, const Card& other) {
       const Contents end = ContentsOf(one);
-      // An old copy of an only voter raises its term at each start, but not its revision.
-      return std::tuple(end.revision(), !IsReader(one), end.term(), end.index(),
+      // The revision comes first, because an old copy of an only voter raises its term at each
+      // start.
+      return std::tuple(end.revision(), !IsReadReplica(one), end.term(), end.index(),
                         other.place().name());
     };
     return rank(*a, *b) < rank(*b, *a);
@@ -219,11 +221,11 @@ Adviser::Adviser(const Facts& facts) : facts_(facts), self_(CardOf(facts)) {
       known->second = &answer->card();
   }
   for (const auto& [name, card] : by_name) {
-    if (!IsReader(*card)) hosts_.push_back(card);
+    if (!IsReadReplica(*card)) hosts_.push_back(card);
   }
   std::set<std::string> silent;
-  // The list of a member with data may be years old.
-  if (self_.roster().members().empty() || HasRestoreOrder(facts)) {
+  // A member with data trusts its roster, because its --initial-cluster may be years old.
+  if (self_.roster().members().empty() || HasPendingRestore(facts)) {
     for (const auto& [name, urls] : facts.listed) silent.insert(name);
   } else {
     for (const RosterMember& member : self_.roster().members()) {
@@ -263,7 +265,7 @@ void Adviser::AlignFlags(const std::string& token, Words* flags) const {
 Way Adviser::Restoring(std::string condition, const std::string& from, const std::string& loses,
                        const std::vector<Place>& more) const {
   if (hosts_.empty()) return {};
-  // The same on all hosts, and never one that was used before.
+  // Each process has a random number, so all hosts print the same id, and the id is new.
   uint64_t random = 0;
   for (const Card* host : hosts_) random += host->process();
   const std::string id = absl::StrCat("r", absl::Hex(random >> 40U, absl::kZeroPad6));
@@ -379,7 +381,7 @@ Step Adviser::Datumctl(const Card& cluster, const Words& arguments) const {
 
 std::vector<Step> Adviser::Adding(const Card& member, const Card& cluster, bool is_refused) const {
   const Place place = ListedPlaceOf(member);
-  const bool needs_commands = is_refused || !(Claims(cluster, place) || member.follows_list());
+  const bool needs_commands = is_refused || !(HasMemberAt(cluster, place) || member.follows_list());
   std::vector<Step> steps;
   std::vector<Place> places = {place};
   for (const RosterMember& known : cluster.roster().members()) {
@@ -394,10 +396,10 @@ std::vector<Step> Adviser::Adding(const Card& member, const Card& cluster, bool 
   if (needs_commands) {
     Words add = {"member", "add", place.name(),
                  "--peer-urls=" + absl::StrJoin(place.peer_urls(), ",")};
-    if (IsReader(member)) add.emplace_back("--learner");
+    if (IsReadReplica(member)) add.emplace_back("--learner");
     steps.push_back(Datumctl(cluster, add));
   }
-  // With --auto-members, the list says who is a member, so it must stay.
+  // With --auto-members, --initial-cluster decides who is a member, so the advice keeps that flag.
   Words flags = {"--initial-cluster-state=existing"};
   if (!member.follows_list() || !Lists(member, cluster.place()))
     flags.push_back(ListFlagOf(places));
@@ -411,7 +413,7 @@ Way Adviser::Rejoining(std::string condition, const Cards& members, const Card* 
   std::vector<Step> steps;
   Cards sorted = members;
   std::ranges::sort(sorted, {}, [](const Card* card) { return card->place().name(); });
-  // The image has no shell.
+  // A pod cannot run mv, because the image has no shell.
   const bool is_pod = !facts_.flags.helm_release.empty();
   for (const Card* member : sorted) {
     const std::string& name = member->place().name();

@@ -3,7 +3,8 @@
 // advice.h: builds the message of a wait or a refusal: what the member sees, what to run, and what
 // that costs. These are pure functions.
 //
-// Members that hear each other give the same commands, so the operator may read any log.
+// A Way is one way out: a condition, the steps, and the cost. Members that hear each other print
+// the same commands, so the operator may read any member's log.
 
 #pragma once
 
@@ -28,12 +29,12 @@ Step StepOf(const Words& hosts, Step::Kind kind, const Words& words = {});
 Step ByHand(const Words& hosts, const std::string& what);
 Way WayOf(std::string condition, const std::vector<Step>& steps, std::string cost = kNoCost);
 
-// The only sources of kWait and kRefuse. Both leave out ways without steps.
+// Only these two functions make kWait and kRefuse. Both leave out ways without steps.
 Decision Waiting(std::string event, Reason reason, const std::string& cause,
                  const std::vector<Way>& ways);
 Decision Refusal(Reason reason, const std::string& cause, const std::vector<Way>& ways);
 
-// --backup-dir or the archive cannot be read.
+// The wait of a member that cannot read --backup-dir or the archive.
 Decision WaitingForTraces(const Facts& facts, std::string event, const std::string& cause);
 
 Words NamesOf(const Cards& cards);
@@ -43,13 +44,13 @@ bool HasData(const Card& card);
 // "n1 has revision 21 (last write 2026-03-01T12:00:00Z)"
 std::string DataOf(const Card& card);
 Contents ContentsOf(const Card& card);
-// The card with the newest log, among those of one cluster. Requires: `cards` is not empty.
+// The card with the newest log. Requires: `cards` is not empty, and all are of one cluster.
 const Card& NewestOf(const Cards& cards);
-// Sorts cards of several clusters by their last writes. Those that a restore has replaced come
+// Sorts cards of several clusters by their last writes. Clusters that a restore has replaced come
 // last.
 Cards NewestFirst(Cards cards);
 
-// The ways that several messages share.
+// Builds the ways out that several messages share.
 class Adviser {
  public:
   // `facts` must outlive this object.
@@ -59,29 +60,30 @@ class Adviser {
 
   const Card& self() const { return self_; }
   Words here() const { return {self_.place().name()}; }
-  // This member and those that answer, as far as they are meant to vote in one cluster. By name.
+  // This member and the members that answer, without read replicas, sorted by name.
   const Cards& hosts() const { return hosts_; }
   // The voters and listed members that do not answer.
   const Words& silent() const { return silent_; }
-  // `--initial-cluster` with the hosts, and `more`.
+  // An --initial-cluster that lists hosts() and `more`.
   std::string ListFlag(std::vector<Place> more = {}) const;
 
   Way StartingSilent() const;
-  // Restarts the hosts with a new restore id. `more` are listed and restarted too.
+  // Restarts hosts() and `more` with a new restore id and the source `from`.
   Way Restoring(std::string condition, const std::string& from, const std::string& loses,
                 const std::vector<Place>& more = {}) const;
   // Restores the data of `keeper`, which may be a read replica or unlisted.
   Way Keeping(const Card& keeper, const std::string& loses) const;
-  // From the newest data directory of the hosts, or else from each source that the flags know.
+  // Restores from the newest data directory of hosts(). If none has data, offers each backup
+  // source.
   std::vector<Way> Recovering() const;
   std::vector<Way> RestoringBackups() const;
-  // Gives `members` the restore of this one.
+  // Restarts `members` with this member's restore flags.
   Way Ordering(const Words& members) const;
   Way Cancelling() const;
-  // Sets the data of `members` aside, and adds them to `cluster`. Without one, they join the
-  // cluster of their flags.
+  // Sets the data of `members` aside, and adds them to `cluster`. If `cluster` is null, they join
+  // the cluster that their flags name.
   Way Rejoining(std::string condition, const Cards& members, const Card* cluster) const;
-  // Registers the place of `member` in `cluster`, unless the leader does so, and starts it.
+  // Runs `member add` for `member`, unless the leader adds it by itself, and then starts it.
   std::vector<Step> Adding(const Card& member, const Card& cluster, bool is_refused) const;
   Step Datumctl(const Card& cluster, const Words& arguments) const;
 

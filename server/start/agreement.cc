@@ -23,35 +23,35 @@
 namespace server::start {
 namespace {
 
-// Places in the rank of a data directory.
+// The rank of a data directory is a list of numbers. These are positions in that list.
 constexpr int kTerm = 1;
 constexpr int kIndex = 2;
 constexpr int kRevision = 3;
 
-// A quorum is silent for a moment when it restarts, or ends its takeover.
+// A quorum is briefly silent when it restarts or ends a takeover, and must not count as gone then.
 constexpr base::Duration kQuorumSilence = std::chrono::seconds(5);
 
-// Such a member has no card, and is on no side.
+// A member that converts etcd's data shows no card, so no ClusterView has it.
 bool TakesOver(const IntroduceResponse& answer) {
   return answer.card().process() == 0 && answer.token_hash().empty() &&
          answer.restored_revision() > 0;
 }
 
-// The rules for one round of answers.
+// Decides the next step of a restore from one round of answers.
 class Agreement {
  public:
-  Agreement(const Facts& facts, const Answers& answers, const Card& self, const Sides& sides)
+  Agreement(const Facts& facts, const Answers& answers, const Card& self, const ClusterViews& views)
       : facts_(facts),
         answers_(answers),
         self_(self),
-        sides_(sides),
+        views_(views),
         own_(EarlyAnswers(facts).To({})),
         adviser_(facts) {
     for (const auto& [name, urls] : facts.listed) {
-      if (name != facts.flags.name) parties_.push_back({name, AnswerOf(name, urls, answers)});
+      if (name != facts.flags.name) participants_.push_back({name, AnswerOf(name, urls, answers)});
     }
-    parties_.push_back({facts.flags.name, &own_});
-    std::ranges::sort(parties_, {}, &Party::name);
+    participants_.push_back({facts.flags.name, &own_});
+    std::ranges::sort(participants_, {}, &Participant::name);
   }
 
   Decision Run() const {
@@ -62,26 +62,28 @@ class Agreement {
     }
     if (own_.restore_offer().blocks())
       return AwaitSource(facts_.flags.name + " cannot read the source");
-    for (const Party& party : parties_) {
-      // A member that only restarts need not cost the work.
-      if (facts_.staged && party.answer != nullptr && !IsTold(party)) return {Action::kUnstage};
+    for (const Participant& participant : participants_) {
+      // Discards the staged data if a member runs with other flags. A silent member may only be
+      // restarting.
+      if (facts_.staged && participant.answer != nullptr && !HasSameFlags(participant))
+        return {Action::kUnstage};
     }
     if (auto decision = AwaitRoom()) return *std::move(decision);
-    for (const Party& party : parties_) {
-      if (!IsTold(party)) return AwaitRestart(party);
+    for (const Participant& participant : participants_) {
+      if (!HasSameFlags(participant)) return AwaitRestart(participant);
     }
-    for (const Party& party : parties_) {
-      if (party.offer().blocks())
-        return AwaitStep(party.name +
+    for (const Participant& participant : participants_) {
+      if (participant.offer().blocks())
+        return AwaitStep(participant.name +
                          " has not read the source. If it cannot, its log says what to do");
     }
-    if (const Card* const untold = UntoldQuorum()) {
+    if (const Card* const untold = QuorumWithoutRestoreFlags()) {
       Decision decision = AwaitQuorum(*untold);
       decision.holds_for = kQuorumSilence;
       return decision;
     }
     if (facts_.listened < facts_.held_until) return {Action::kListen};
-    // The other voters of a takeover may call later.
+    // During a takeover from etcd, the other voters may call later, and may be a quorum.
     if (facts_.listened < kQuorumSilence &&
         std::ranges::any_of(
             answers_,
@@ -91,29 +93,31 @@ class Agreement {
   }
 
  private:
-  struct Party {
+  struct Participant {
     const RestoreOffer& offer() const { return answer->restore_offer(); }
     const Card& card() const { return answer->card(); }
     const Ancestry& ancestry() const { return card().roster().ancestry(); }
 
     std::string name;
-    // Null if it is down.
+    // Null if the member does not answer.
     const IntroduceResponse* answer = nullptr;
   };
 
-  bool IsTold(const Party& party) const {
-    return party.answer != nullptr && party.offer().order() == own_.restore_offer().order();
+  bool HasSameFlags(const Participant& participant) const {
+    return participant.answer != nullptr &&
+           participant.offer().order() == own_.restore_offer().order();
   }
 
   Decision Waiting(Reason reason, const std::string& cause, std::vector<Way> ways) const {
     std::vector<std::string> lines;
-    for (const Party& party : parties_) {
-      std::string text = IsTold(party) ? party.offer().text() : "runs with other flags";
+    for (const Participant& participant : participants_) {
+      std::string text =
+          HasSameFlags(participant) ? participant.offer().text() : "runs with other flags";
       for (const auto& [name, address, answer] : answers_) {
-        if (party.answer == nullptr && name == party.name)
+        if (participant.answer == nullptr && name == participant.name)
           text = std::string(answer.status().message());
       }
-      lines.push_back(absl::StrCat(party.name, ": ", text));
+      lines.push_back(absl::StrCat(participant.name, ": ", text));
     }
     if (reason != Reason::RESTORE_RUNS) ways.push_back(adviser_.Cancelling());
     Decision decision =
@@ -144,9 +148,9 @@ class Agreement {
 
   // The first way keeps the newest data.
   Decision AwaitChoice(const std::string& cause,
-                       const std::vector<const Party*>& candidates) const {
+                       const std::vector<const Participant*>& candidates) const {
     Cards cards;
-    for (const Party* party : candidates) cards.push_back(&party->card());
+    for (const Participant* participant : candidates) cards.push_back(&participant->card());
     Words data;
     std::vector<Way> ways;
     for (const Card* card : NewestFirst(cards)) {
@@ -158,34 +162,36 @@ class Agreement {
 
   uint64_t StateBytes() const {
     uint64_t bytes = 0;
-    for (const Party& party : parties_) {
-      if (IsTold(party)) bytes = std::max(bytes, party.offer().state_bytes());
+    for (const Participant& participant : participants_) {
+      if (HasSameFlags(participant)) bytes = std::max(bytes, participant.offer().state_bytes());
     }
     return bytes;
   }
 
-  // Members that still serve show their room too.
+  // Also checks members that still serve, so that a full disk stops the restore before they stop.
   std::optional<Decision> AwaitRoom() const {
-    for (const Party& party : parties_) {
-      if (party.answer == nullptr || !party.card().has_free_bytes()) continue;
+    for (const Participant& participant : participants_) {
+      if (participant.answer == nullptr || !participant.card().has_free_bytes()) continue;
       const uint64_t needed =
-          kFreeBytesForANewMember + (party.offer().attempt() != 0 ? 0 : StateBytes());
-      if (party.card().free_bytes() >= needed || base::Planted("room-not-checked")) continue;
+          kFreeBytesForANewMember + (participant.offer().attempt() != 0 ? 0 : StateBytes());
+      if (participant.card().free_bytes() >= needed || base::Planted("room-not-checked")) continue;
       const std::string room = absl::StrCat((needed >> 20U) + 1, " MiB");
-      return Waiting(Reason::RESTORE_LACKS_ROOM,
-                     absl::StrCat("the restore needs ", room, " of free space on ", party.name,
-                                  ", which has ", party.card().free_bytes() >> 20U, " MiB"),
-                     {WayOf("To go on", {ByHand({party.name}, "free disk space up to " + room)})});
+      return Waiting(
+          Reason::RESTORE_LACKS_ROOM,
+          absl::StrCat("the restore needs ", room, " of free space on ", participant.name,
+                       ", which has ", participant.card().free_bytes() >> 20U, " MiB"),
+          {WayOf("To go on", {ByHand({participant.name}, "free disk space up to " + room)})});
     }
     return std::nullopt;
   }
 
-  // The next restart may end a healthy cluster, so the source must be known to work.
-  Decision AwaitRestart(const Party& next) const {
+  // Restarting the next member may cost a healthy cluster its quorum. So this member first makes
+  // sure that the source can be restored.
+  Decision AwaitRestart(const Participant& next) const {
     const bool was_healthy_pair =
-        parties_.size() == 2 && next.answer != nullptr && next.card().stage() == Card::RUNS;
-    const bool is_healthy = was_healthy_pair || sides_.own.has_quorum ||
-                            std::ranges::any_of(sides_.rivals, &Side::has_quorum);
+        participants_.size() == 2 && next.answer != nullptr && next.card().stage() == Card::RUNS;
+    const bool is_healthy = was_healthy_pair || views_.own.has_quorum ||
+                            std::ranges::any_of(views_.rivals, &ClusterView::has_quorum);
     const RestoreOffer& offer = own_.restore_offer();
     if (is_healthy && StateBytes() == 0 && !base::Planted("typo-passes-rollout")) {
       if (!offer.rank().empty()) {
@@ -193,11 +199,13 @@ class Agreement {
                 .event = "restore rehearsed id=" + facts_.flags.restore.id,
                 .why = "the cluster still serves, and the source is " + offer.text()};
       }
-      // An older release cannot tell.
-      const bool is_elsewhere = std::ranges::any_of(parties_, [&](const Party& party) {
-        return party.answer != nullptr &&
-               (party.card().process() == 0 || party.card().has_source_of() == offer.order());
-      });
+      // A member of an older release cannot say whether it has the source, so assume that it has.
+      const bool is_elsewhere =
+          std::ranges::any_of(participants_, [&](const Participant& participant) {
+            return participant.answer != nullptr &&
+                   (participant.card().process() == 0 ||
+                    participant.card().has_source_of() == offer.order());
+          });
       if (offer.has_wanted() && !is_elsewhere) return AwaitSource("no member has the source");
     }
     Decision decision = AwaitMembers();
@@ -208,9 +216,9 @@ class Agreement {
   Decision AwaitMembers() const {
     Words untold;
     Words silent;
-    for (const Party& party : parties_) {
-      if (!IsTold(party)) untold.push_back(party.name);
-      if (party.answer == nullptr) silent.push_back(party.name);
+    for (const Participant& participant : participants_) {
+      if (!HasSameFlags(participant)) untold.push_back(participant.name);
+      if (participant.answer == nullptr) silent.push_back(participant.name);
     }
     return Waiting(
         Reason::RESTORE_NEEDS_MEMBER,
@@ -230,24 +238,25 @@ class Agreement {
         {adviser_.Restoring("If the right source is FILE", "FILE", "the writes that FILE lacks")});
   }
 
-  std::vector<const Side*> AllSides() const {
-    std::vector<const Side*> all = {&sides_.own};
-    for (const Side& rival : sides_.rivals) all.push_back(&rival);
+  std::vector<const ClusterView*> AllViews() const {
+    std::vector<const ClusterView*> all = {&views_.own};
+    for (const ClusterView& rival : views_.rivals) all.push_back(&rival);
     return all;
   }
 
-  const Card* UntoldQuorum() const {
+  const Card* QuorumWithoutRestoreFlags() const {
     if (base::Planted("any-restore-evicts")) return nullptr;
-    for (const Side* side : AllSides()) {
-      for (const IntroduceResponse* answer : side->answers) {
+    for (const ClusterView* view : AllViews()) {
+      for (const IntroduceResponse* answer : view->answers) {
         const Card& card = answer->card();
-        if (side->has_quorum && card.stage() != Card::RESTORES && Claims(card, self_.place()))
+        if (view->has_quorum && card.stage() != Card::RESTORES && HasMemberAt(card, self_.place()))
           return &card;
       }
     }
     std::set<uint64_t> taking_over;
     for (const auto& [name, address, answer] : answers_) {
-      if (!answer.ok() || !TakesOver(*answer) || !Claims(answer->card(), self_.place())) continue;
+      if (!answer.ok() || !TakesOver(*answer) || !HasMemberAt(answer->card(), self_.place()))
+        continue;
       const Roster& roster = answer->card().roster();
       const RosterMember* const member = FindMember(roster, answer->answerer());
       if (member != nullptr && !member->is_learner()) taking_over.insert(member->id());
@@ -256,9 +265,10 @@ class Agreement {
     return nullptr;
   }
 
-  // Raft's order holds only within one log. Requires: `best` has the higher rank.
-  static bool HasAllOf(const Party& best, const Party& other) {
-    // An old disk of an only voter raises its term at each start.
+  // True if the log of `best` contains the log of `other`. A higher rank proves that only within
+  // one cluster. Requires: `best` has the higher rank.
+  static bool HasAllOf(const Participant& best, const Participant& other) {
+    // An old copy of an only voter may have the higher term, because each start raises the term.
     const Roster& roster = best.card().roster();
     const bool is_older_copy = IsOnlyVoter(roster, best.card().member_id()) &&
                                roster.index() < other.card().roster().index();
@@ -270,22 +280,23 @@ class Agreement {
     return AreOneCluster(best.card(), other.card()) && !is_older_copy && !has_later_file;
   }
 
-  // Such as readers. Those of a cluster that goes on are left out. Requires: all parties answer.
+  // The members outside --initial-cluster, such as read replicas, whose cluster has no quorum any
+  // more. Requires: all listed members answer.
   std::vector<const IntroduceResponse*> Unlisted() const {
     std::vector<const IntroduceResponse*> unlisted;
-    for (const Side* side : AllSides()) {
-      if (side->has_quorum) continue;
-      for (const IntroduceResponse* answer : side->answers) {
-        // The list may have the same name on a new host.
-        const auto is_same = [&](const Party& party) {
-          return party.name == answer->card().place().name() &&
-                 party.card().process() == answer->card().process();
+    for (const ClusterView* view : AllViews()) {
+      if (view->has_quorum) continue;
+      for (const IntroduceResponse* answer : view->answers) {
+        // The name is not enough, because a listed member may have the same name on a new host.
+        const auto is_same = [&](const Participant& participant) {
+          return participant.name == answer->card().place().name() &&
+                 participant.card().process() == answer->card().process();
         };
-        if (std::ranges::none_of(parties_, is_same)) unlisted.push_back(answer);
+        if (std::ranges::none_of(participants_, is_same)) unlisted.push_back(answer);
       }
     }
-    // Without a card, these are on no side: a member of release 0.3 that waits for a restore, and
-    // one that waits for a takeover.
+    // Two kinds of members show no card: a member of release 0.3 that waits for a restore, and a
+    // member that waits for a takeover.
     for (const auto& [name, address, answer] : answers_) {
       if (!answer.ok() || answer->card().process() != 0 || facts_.listed.contains(name)) continue;
       if (answer->has_restore_offer() ? answer->token_hash() == facts_.token_hash
@@ -300,7 +311,7 @@ class Agreement {
     return card.stage() == Card::RUNS || card.trail().index() != 0;
   }
 
-  static bool MayLackEntriesOf(const Party& best, const Card& card) {
+  static bool MayLackEntriesOf(const Participant& best, const Card& card) {
     if (!AreOneCluster(card, best.card()))
       return !store::HasReplaced(best.ancestry(), card.roster().ancestry());
     if (!ShowsPosition(card)) return true;
@@ -310,7 +321,7 @@ class Agreement {
             std::max(card.trail().index(), card.last_index()) > rank[kIndex]);
   }
 
-  Decision AwaitUnlisted(const Party& best, const std::string& member) const {
+  Decision AwaitUnlisted(const Participant& best, const std::string& member) const {
     std::string cause = absl::StrCat("it is your choice, because ", member,
                                      " is not listed and has other entries. ", DataOf(best.card()));
     std::vector<Way> ways = {
@@ -325,9 +336,10 @@ class Agreement {
     return Waiting(Reason::UNLISTED_MEMBER_HAS_MORE, cause, ways);
   }
 
-  // A reader is in no list, but may have outlived the voters with the last writes. The objection
-  // is noted, because the reader's silence must not end it.
-  std::optional<Decision> ObjectTo(const Party& best) const {
+  // Stops the restore if data outside the listed members may be newer than `best`. A read replica
+  // may have outlived the voters with the last writes. The objection is saved, so that it still
+  // holds when the replica stops.
+  std::optional<Decision> ObjectTo(const Participant& best) const {
     const std::vector<uint64_t> aside =
         facts_.source ? (*facts_.source)->rank_aside : std::vector<uint64_t>();
     if (!aside.empty() && !std::ranges::equal(aside, best.offer().rank(), std::less_equal())) {
@@ -357,8 +369,8 @@ class Agreement {
     return std::nullopt;
   }
 
-  // A host that has gone back writes newer backups with older data. So in one history, the
-  // revision comes before the time.
+  // A host whose disk was rolled back writes newer backups with older data. So within one
+  // incarnation, the revision counts before the time.
   static bool IsBetter(const RestoreOffer& a, const RestoreOffer& b) {
     if (a.ancestry().id() != 0 && a.ancestry().id() == b.ancestry().id() &&
         *a.rank().rbegin() != *b.rank().rbegin())
@@ -366,23 +378,24 @@ class Agreement {
     return std::ranges::lexicographical_compare(b.rank(), a.rank());
   }
 
-  // The terms of two histories cannot be compared. Only a consent shows which one is newer.
+  // Chooses the member with the best source. The terms of two incarnations cannot be compared, so
+  // the operator must choose unless one has replaced the other.
   Decision Choose() const {
     const bool compares_members = facts_.flags.restore.from == "members";
-    const Party* best = nullptr;
-    std::vector<const Party*> candidates;
-    for (const Party& party : parties_) {
-      const auto replaces = [&](const Party& other) {
+    const Participant* best = nullptr;
+    std::vector<const Participant*> candidates;
+    for (const Participant& participant : participants_) {
+      const auto replaces = [&](const Participant& other) {
         return !other.offer().rank().empty() &&
-               store::HasReplaced(other.ancestry(), party.ancestry());
+               store::HasReplaced(other.ancestry(), participant.ancestry());
       };
-      if (party.offer().rank().empty()) continue;
-      if (compares_members && std::ranges::any_of(parties_, replaces)) continue;
-      candidates.push_back(&party);
-      if (best == nullptr || IsBetter(party.offer(), best->offer())) best = &party;
+      if (participant.offer().rank().empty()) continue;
+      if (compares_members && std::ranges::any_of(participants_, replaces)) continue;
+      candidates.push_back(&participant);
+      if (best == nullptr || IsBetter(participant.offer(), best->offer())) best = &participant;
     }
     if (best == nullptr) return AwaitSource("no member has the source");
-    const auto is_behind = [&](const Party* other) {
+    const auto is_behind = [&](const Participant* other) {
       return other == best || HasAllOf(*best, *other);
     };
     if (compares_members && !std::ranges::all_of(candidates, is_behind)) {
@@ -391,7 +404,7 @@ class Agreement {
     }
     if (auto decision = compares_members ? ObjectTo(*best) : std::nullopt)
       return *std::move(decision);
-    const auto has_other_backup = [&chosen = best->offer().ancestry()](const Party* other) {
+    const auto has_other_backup = [&chosen = best->offer().ancestry()](const Participant* other) {
       const Ancestry& ancestry = other->offer().ancestry();
       return ancestry.id() != 0 && ancestry.id() != chosen.id() &&
              !store::HasReplaced(chosen, ancestry);
@@ -406,7 +419,7 @@ class Agreement {
     return facts_.staged ? Decision{Action::kUnstage} : Consent(*best);
   }
 
-  Decision Consent(const Party& leader) const {
+  Decision Consent(const Participant& leader) const {
     const uint64_t attempt = leader.offer().attempt();
     if (attempt == 0 || attempt == own_.restore_offer().consent())
       return AwaitStep(leader.name + " restores the source");
@@ -422,22 +435,23 @@ class Agreement {
     return decision;
   }
 
-  // True if the voters that are not listed are no quorum, as far as any member of it knows.
-  bool EndsHistory(const Ancestry& ancestry) const {
+  // True if the restore may mark this incarnation as replaced: by each roster, its unlisted voters
+  // are no quorum.
+  bool EndsIncarnation(const Ancestry& ancestry) const {
     const auto is_outside = [&](const RosterMember& member) {
-      return std::ranges::none_of(parties_, [&](const Party& party) {
-        return IsAt(member.name(), member.peer_urls(), party.card().place());
+      return std::ranges::none_of(participants_, [&](const Participant& participant) {
+        return IsAt(member.name(), member.peer_urls(), participant.card().place());
       });
     };
-    return std::ranges::all_of(parties_, [&](const Party& party) {
-      const Roster& roster = party.card().roster();
+    return std::ranges::all_of(participants_, [&](const Participant& participant) {
+      const Roster& roster = participant.card().roster();
       int margin = 0;
       for (const RosterMember& member : roster.members()) {
-        // A roster may have missed a promotion.
+        // A learner that awaits promotion counts as a voter, because the roster may be outdated.
         if (is_outside(member) && (!member.is_learner() || member.votes_when_ready())) --margin;
         if (!is_outside(member) && !member.is_learner()) ++margin;
       }
-      return party.ancestry().id() != ancestry.id() || margin >= 0;
+      return participant.ancestry().id() != ancestry.id() || margin >= 0;
     });
   }
 
@@ -452,7 +466,7 @@ class Agreement {
       highest = std::max({highest, answer->card().revision(), answer->card().trail().revision(),
                           answer->restored_revision()});
     }
-    // A member that has set its data aside is on no side.
+    // A member that has set its data aside still shows the revision that it had.
     for (const auto& [name, address, answer] : answers_) {
       if (answer.ok() && answer->card().member_id() == 0 && BelongTogether(self_, answer->card()))
         highest = std::max(highest, answer->card().revision());
@@ -464,16 +478,18 @@ class Agreement {
     RestorePlan plan;
     plan.known.set_origin(Ancestry::RESTORED);
     plan.known.set_highest_revision(HighestOfUnlisted());
-    if (parties_.size() > 1) plan.known.set_voters_awaited(parties_.size() / 2 + 1);
-    for (const Party& party : parties_) {
-      Ancestry known = party.ancestry();
-      if (known.id() != 0 && EndsHistory(known)) known.add_replaced(known.id());
+    if (participants_.size() > 1) plan.known.set_voters_awaited(participants_.size() / 2 + 1);
+    for (const Participant& participant : participants_) {
+      Ancestry known = participant.ancestry();
+      if (known.id() != 0 && EndsIncarnation(known)) known.add_replaced(known.id());
       if (!base::Planted("bump-from-the-source")) {
-        known.set_highest_revision(std::max({known.highest_revision(), party.card().revision(),
-                                             party.answer->restored_revision()}));
+        known.set_highest_revision(
+            std::max({known.highest_revision(), participant.card().revision(),
+                      participant.answer->restored_revision()}));
       }
       store::LearnFrom(known, &plan.known);
-      if (party.answer->cluster_id() != 0) plan.cluster_ids.insert(party.answer->cluster_id());
+      if (participant.answer->cluster_id() != 0)
+        plan.cluster_ids.insert(participant.answer->cluster_id());
     }
     plan.known.add_restore_ids(facts_.flags.restore.id);
     return plan;
@@ -489,18 +505,21 @@ class Agreement {
               .why = "all listed members were told, and the best source is " + source,
               .plan = std::move(plan)};
     }
-    // Members may have served again meanwhile.
+    // The staged data is outdated if members have served again since the plan was made.
     if (plan.known.SerializeAsString() != facts_.staged->plan.known.SerializeAsString())
       return {Action::kUnstage};
-    // Only its call tells an empty directory of a reader.
+    // An empty directory has no roster, so this member learns of a read replica only when that
+    // calls.
     if (auto decision = ListenBeforeServingAlone(facts_)) return *std::move(decision);
     std::set<std::string> earlier;
-    for (const Party& party : parties_) {
-      if (party.answer != &own_ && party.offer().consent() != facts_.staged->attempt) {
-        return AwaitStep(party.name + " has not consented yet",
-                         party.card().process() == 0 ? "give all members this release" : "wait");
+    for (const Participant& participant : participants_) {
+      if (participant.answer != &own_ && participant.offer().consent() != facts_.staged->attempt) {
+        return AwaitStep(
+            participant.name + " has not consented yet",
+            participant.card().process() == 0 ? "give all members this release" : "wait");
       }
-      earlier.insert(party.answer->restore_ids().begin(), party.answer->restore_ids().end());
+      earlier.insert(participant.answer->restore_ids().begin(),
+                     participant.answer->restore_ids().end());
     }
     Decision decision = {
         .action = Action::kCommit,
@@ -518,18 +537,18 @@ class Agreement {
   const Facts& facts_;
   const Answers& answers_;
   const Card& self_;
-  const Sides& sides_;
+  const ClusterViews& views_;
   const IntroduceResponse own_;
   const Adviser adviser_;
-  // The listed members with this one, by name.
-  std::vector<Party> parties_;
+  // The listed members, including this member, sorted by name.
+  std::vector<Participant> participants_;
 };
 
 }  // namespace
 
 Decision DecideAgreement(const Facts& facts, const Answers& answers, const Card& self,
-                         const Sides& sides) {
-  return Agreement(facts, answers, self, sides).Run();
+                         const ClusterViews& views) {
+  return Agreement(facts, answers, self, views).Run();
 }
 
 const IntroduceResponse* AnswerOf(const std::string& name, const std::vector<std::string>& urls,

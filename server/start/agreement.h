@@ -10,23 +10,24 @@
 #include <string>
 #include <vector>
 
+#include "server/start/cluster_views.h"
 #include "server/start/decision.h"
 #include "server/start/facts.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 
-// Requires: the member has looked for its source.
+// Requires: facts.source is fetched.
 Decision DecideAgreement(const Facts& facts, const Answers& answers, const Card& self,
-                         const Sides& sides);
+                         const ClusterViews& views);
 
-// Null if that member has not answered at one of these URLs.
+// The answer of the member `name`. Null if it has not answered at one of `urls`.
 const IntroduceResponse* AnswerOf(const std::string& name, const std::vector<std::string>& urls,
                                   const Answers& answers);
 
 bool HasConsented(const Facts& facts, const std::string& restore_id);
 
-// A StatefulSet restarts its first pod last. While that is not ready, no rollout looks complete.
+// True for the first listed member, whose pod a StatefulSet restarts last. That pod stays unready
+// while it waits, so Helm does not report success too early.
 bool IsRestartedLast(const Facts& facts);
 
 }  // namespace server::start

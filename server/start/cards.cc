@@ -13,12 +13,13 @@
 #include "server/config/url.h"
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
+#include "server/start/cluster_views.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
 
+// A hash of the restore's flags. Members agree on a restore only if their hashes are equal.
 std::string OrderOf(const Facts& facts) {
   const RestoreConfig& restore = facts.flags.restore;
   std::string text =
@@ -36,7 +37,8 @@ void AddUrls(const auto& urls, Place* place) {
   }
 }
 
-// One address has many names. So each URL counts at which this process has answered itself.
+// A host may have several names. So the place also has each URL at which this process has reached
+// itself.
 Place OwnPlace(const Facts& facts) {
   Place place = PlaceOf(facts.flags.name, facts.flags.initial_advertise_peer_urls);
   if (UsesRegisteredUrls(facts)) {
@@ -51,6 +53,7 @@ Place OwnPlace(const Facts& facts) {
   return place;
 }
 
+// The URLs at which members were last reached, where these differ from the registered URLs.
 std::vector<Place> FormerPlaces(const Notes& notes) {
   std::vector<Place> places;
   for (const Notes::LastUrl& last : notes.last_urls()) {
@@ -63,10 +66,11 @@ std::vector<Place> FormerPlaces(const Notes& notes) {
 
 Card::Stage StageOf(const Facts& facts) {
   if (facts.running) return Card::RUNS;
-  if (HasRestoreOrder(facts) || facts.directory.notes.has_consent()) return Card::RESTORES;
+  if (HasPendingRestore(facts) || facts.directory.notes.has_consent()) return Card::RESTORES;
   return facts.directory.notes.has_rival() ? Card::YIELDS : Card::STARTS;
 }
 
+// Adds the fields that only the advice for operators reads.
 void AddHints(const Facts& facts, Card* card) {
   if (facts.contents) *card->mutable_contents() = *facts.contents;
   *card->mutable_advice() = facts.advice;
@@ -103,7 +107,7 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
   return place;
 }
 
-bool HasRestoreOrder(const Facts& facts) {
+bool HasPendingRestore(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);
 }
@@ -157,7 +161,7 @@ Card CardOf(const Facts& facts) {
   card.set_revision(
       std::max(noted, facts.source && facts.source->ok() ? (*facts.source)->highest_revision : 0));
   if (facts.running) {
-    // One of the two revisions is that of the state, and the other one an upper bound.
+    // `noted` is an upper bound of the revision. The trail's own revision is exact, but may lag.
     card.mutable_trail()->set_revision(std::max(card.trail().revision(), noted));
     card.set_has_leader(facts.running->has_leader);
     card.set_revision(facts.running->revision);
@@ -203,8 +207,8 @@ EarlyAnswers::EarlyAnswers(const Facts& facts)
   answer_.set_cluster_id(directory.identity.cluster_id());
   answer_.set_answerer(directory.identity.member_id());
   answer_.set_data_dir_uuid(directory.identity.data_dir_uuid());
-  answer_.set_waits(HasRestoreOrder(facts) || !directory.has_member());
-  if (HasRestoreOrder(facts)) {
+  answer_.set_waits(HasPendingRestore(facts) || !directory.has_member());
+  if (HasPendingRestore(facts)) {
     *answer_.mutable_restore_offer() = OfferOf(facts);
     answer_.set_had_data(true);
     RefuseWith("waits for the restore " + facts.flags.restore.id, &answer_);
@@ -260,12 +264,12 @@ UrlsByName ExpectedMembers(const Facts& facts) {
       if (std::ranges::count(expected[name], url) == 0) expected[name].push_back(url);
     }
   };
-  // Without --auto-members, the list of a running member may be years old. But after a force or a
-  // restore, only the list names the members that may be alone too.
+  // Without --auto-members, a running member ignores --initial-cluster, which may be years old. But
+  // after a force or a restore, only that flag names the other members, which may also run alone.
   const Ancestry::Origin origin = facts.roster().ancestry().origin();
   const bool is_alone = (origin == Ancestry::FORCED || origin == Ancestry::RESTORED) &&
                         CountVoters(facts.roster()) == 1;
-  // Members that have moved find each other only by their lists.
+  // Members with new addresses find each other only through --initial-cluster.
   const RosterMember* const self = FindMember(facts.roster(), facts.directory.identity.member_id());
   const bool has_moved = self != nullptr && CountVoters(facts.roster()) > 1 &&
                          HasPeerUrlFlag(facts.flags) &&
@@ -284,11 +288,12 @@ UrlsByName ExpectedMembers(const Facts& facts) {
     for (const auto& [name, urls] : (*facts.source)->members) add(name, urls);
   }
   const Notes& notes = facts.directory.notes;
-  for (const Place& party : notes.consent().parties()) add(party.name(), party.peer_urls());
-  // The list of an only voter may name the host to which it has moved.
+  for (const Place& participant : notes.consent().parties())
+    add(participant.name(), participant.peer_urls());
+  // An only voter also asks its own name, because it may have moved to the listed host.
   if (!IsOnlyVoter(notes.roster(), facts.directory.identity.member_id()))
     expected.erase(facts.flags.name);
-  // With this member, because the original of a copied directory may run at its registered URL.
+  // This includes the member's own URL, where the original of a copied directory may run.
   for (const RosterMember& member : notes.roster().members())
     add(member.name(), member.peer_urls());
   for (const Place& place : FormerPlaces(notes)) add(place.name(), place.peer_urls());

@@ -40,7 +40,7 @@ enum class Action {
   kMove,
   // The operator has removed or replaced member/.
   kWipe,
-  // The data in member/restored takes its place.
+  // The restored data in member/restored becomes the directory's data.
   kAdopt,
   // The directory gets `identity`, and the data goes to set-aside-`label`.
   kSetAside,
@@ -69,12 +69,12 @@ struct Decision {
   std::string help;
   // What the other members have answered.
   std::string others;
-  // kWait, kRefuse: `why` and `help` in parts. See advice.h.
+  // kWait, kRefuse: the structured form of `why` and `help`. See advice.h.
   Advice advice;
 
   // See HealthSources::waits_for_restarts.
   bool waits_for_restarts = false;
-  // kWait: the cause counts for this long, even if it is no longer seen.
+  // kWait: the member keeps waiting for this long, even if the cause is no longer visible.
   base::Duration holds_for{};
   // kListen: the only voter opens its directory next, unless a cluster calls.
   bool opens_alone = false;
@@ -90,7 +90,7 @@ struct Decision {
   std::map<std::string, IntroduceRequest> introductions;
 };
 
-// The caller changes what must be recorded.
+// A kRecord of the present identity and notes, for the caller to change.
 inline Decision Recording(const Facts& facts) {
   return {.action = Action::kRecord,
           .identity = facts.directory.identity,

@@ -52,20 +52,21 @@ struct Directory {
   Identity identity;
   Notes notes;
   store::Trail trail;
-  // In the promises, which older releases write too.
+  // The number of voters in the promises. Unlike the roster, older releases write it too.
   size_t voters = 0;
   // See NotedRevision.
   int64_t noted_revision = 0;
-  // Any file of a member, and its log or state.
+  // The directory has any file of a member.
   bool has_files = false;
+  // The directory has a log or a state.
   bool has_data = false;
-  // An error if they come from different directories.
+  // An error if the files come from different data directories.
   absl::Status one_owner;
   // See TrustFileOf. Only set with that error.
   std::string trust_file;
   // All files were deleted while the member ran, and it has written only its promises again.
   bool was_emptied = false;
-  // A founder that has not voted can still found the cluster with others.
+  // A member that has not voted yet may still found the cluster with other members.
   bool has_voted = false;
   // A restore has made the directory, and no server has run on it.
   bool is_unused = false;
@@ -74,6 +75,7 @@ struct Directory {
   bool has_unfinished_takeover = false;
   Standby standby = Standby::kNever;
   MemberFolder folder;
+  // member/ still has the database that etcd had before the takeover.
   bool has_kept_database = false;
 };
 
@@ -91,13 +93,14 @@ struct Source {
   // See datum.peer.RestoreOffer.
   std::vector<uint64_t> rank;
   std::string text;
-  // In the data directory and in --backup-dir, whatever the source is.
+  // The highest revision in the data directory and in --backup-dir, whatever the source is.
   int64_t highest_revision = 0;
-  // Of a scheduled backup.
+  // Only set if the source is a scheduled backup.
   Ancestry ancestry;
-  // Of a data directory.
+  // Only set if the source is a data directory.
   UrlsByName members;
-  // Of a data directory whose data is etcd's, or was set aside after damage or a wipe.
+  // The rank of other data in that directory: etcd's data, or data that was set aside after damage
+  // or a wipe.
   std::vector<uint64_t> rank_aside;
 };
 
@@ -108,7 +111,7 @@ struct RestorePlan {
   std::set<uint64_t> cluster_ids;
 };
 
-// A restored member, beside the old data.
+// Restored data that waits beside the old data until all listed members have consented.
 struct Staged {
   RestorePlan plan;
   uint64_t attempt = 0;
@@ -124,16 +127,18 @@ struct FirstStart {
   std::string new_uuid;
 };
 
-// The entries after `after` and up to `last` may have changes of members that the roster lacks.
+// The log entries in (after, last] may change the membership in ways that the roster lacks.
 struct UnnotedEntries {
   uint64_t after = 0;
   uint64_t last = 0;
 };
 
+// The facts that only a running member has.
 struct Running {
   bool has_leader = false;
   // 0 while the member catches up.
   int64_t revision = 0;
+  // The hash of a restore's flags, if this member has the source files of that restore.
   std::string has_source_of;
   bool is_fenced = false;
   uint64_t last_index = 0;
@@ -157,18 +162,18 @@ struct Facts {
   std::optional<UnnotedEntries> unnoted;
   // Without a revision if the data cannot be read.
   std::optional<Contents> contents;
-  // That of the last decision, for the card.
+  // The advice of the last decision, which the card shows.
   Advice advice;
   std::optional<Traces> backups;
   std::optional<Traces> archive;
   std::optional<FirstStart> first_start;
 
   std::optional<Answers> answers;
-  // How long the peer port had been open when they were asked for.
+  // How long the peer port had been open when `answers` was fetched.
   base::Duration listened{};
   // The value of `listened` at which Decision::holds_for ends.
   base::Duration held_until{};
-  // The answers are those to an introduction, where one was sent.
+  // `answers` has the replies to this member's request to found or join.
   bool is_introduced = false;
 
   std::optional<absl::StatusOr<Source>> source;
@@ -178,7 +183,7 @@ struct Facts {
   std::optional<Running> running;
 };
 
-// Empty if nobody was asked yet.
+// Empty if no member was asked yet.
 inline std::span<const Answers::value_type> AnswersIn(const Facts& facts) {
   return facts.answers ? std::span(*facts.answers) : std::span<const Answers::value_type>();
 }

@@ -11,8 +11,8 @@
 #include "absl/strings/str_join.h"
 #include "server/members/introduction.h"
 #include "server/start/advice.h"
+#include "server/start/cluster_views.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
@@ -90,7 +90,7 @@ class JoiningAdvice {
 
   Decision BesideLeader(const IntroduceResponse& led) const {
     const bool is_refused = led.outcome() == IntroduceResponse::REFUSED &&
-                            (!Claims(led.card(), adviser_.self().place()) ||
+                            (!HasMemberAt(led.card(), adviser_.self().place()) ||
                              absl::EndsWith(led.why(), kReplacementIsOff));
     if (is_refused) return NotAMember(led.card(), is_refused, led.why());
     return Joins("the leader has not accepted this member yet");
@@ -105,7 +105,7 @@ class JoiningAdvice {
       with_data += HasData(*host) && host->stage() != Card::YIELDS ? 1 : 0;
       voters = std::max(voters, CountVoters(host->roster()));
     }
-    // Those members say so themselves if they elect no leader.
+    // The members with data are a quorum. If they elect no leader, their own logs say why.
     if (with_data > voters / 2) return Joins("the cluster has no leader yet");
     if (!adviser_.silent().empty())
       data.push_back("no answer comes from " + Listing(adviser_.silent()));

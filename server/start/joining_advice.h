@@ -14,16 +14,17 @@
 
 namespace server::start {
 
+// What joining_rules.cc has concluded.
 struct JoiningView {
   struct Answer {
     const ListedMembers::Answered* answered = nullptr;
-    // Of a cluster with another token.
+    // The answer comes from a cluster with another token.
     bool is_stranger = false;
   };
 
   bool must_join = false;
   bool needs_all = false;
-  // The one that follows from the flags.
+  // The cluster id that follows from the flags.
   uint64_t cluster_id = 0;
   // The traces of earlier data. Empty if there are none.
   std::string found;

@@ -14,15 +14,15 @@
 #include "raft/core/joining.h"
 #include "server/members/introduction.h"
 #include "server/start/cards.h"
+#include "server/start/cluster_views.h"
 #include "server/start/joining_advice.h"
 #include "server/start/member_rules.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
 
-// The rules for one round of answers.
+// Decides from one round of answers whether this member founds, joins or waits.
 class Joining {
  public:
   Joining(const Facts& facts, const FirstStart& first, const Traces& backups,
@@ -35,7 +35,8 @@ class Joining {
     }
     for (const std::string& url : own_urls_) self.mutable_place()->add_peer_urls(url);
     for (const Answered& one : answers) {
-      // A grown cluster expects its first member, whose flags may list nobody else.
+      // The first member of a cluster that has grown may list only itself. After a lost disk, it
+      // must still hear the members that expect it.
       const bool expects_us = one.response.ok() && one.response->card().member_id() != 0 &&
                               BelongTogether(self, one.response->card()) &&
                               !base::Planted("first-member-founds-again");
@@ -56,7 +57,8 @@ class Joining {
       decision.why = "all its members answer without data";
       return decision;
     }
-    // From now on this member founds no cluster, even if that one no longer answers.
+    // Records that a cluster exists, so that this member founds no second one when that cluster
+    // falls silent.
     if (cluster_exists_ && !is_gone && !identity.heard_living_cluster() && !first_.must_join) {
       Decision decision = Recording(facts_);
       decision.identity.set_heard_living_cluster(true);
@@ -87,12 +89,13 @@ class Joining {
   const InitialMember* Listed(const Answered& one) const {
     const std::vector<InitialMember>& members = first_.cluster.members;
     const auto found = std::ranges::find(members, one.name, &InitialMember::name);
-    // A caller may have a listed name, such as the original of a copy.
+    // The address must match too, because a copy and its original have the same name.
     const bool is_listed = found != members.end() && HasAddress(found->peer_urls, one.address);
     return is_listed && found->id != first_.cluster.self ? &*found : nullptr;
   }
 
-  // The flags of a member that must join describe no cluster, so it accepts every answer.
+  // True for a cluster with another token. A member that must join accepts each cluster, because
+  // its flags describe none.
   bool IsStranger(const IntroduceResponse& answer) const {
     return !first_.must_join && answer.state() == IntroduceResponse::LIVING &&
            answer.token_hash() != first_.token_hash && !IsOfInitialCluster(first_.cluster, answer);
@@ -103,7 +106,8 @@ class Joining {
            !IsStranger(*one.response);
   }
 
-  // Leaves the list empty unless each answer names the members of its cluster.
+  // Notes the members of the running cluster for ClusterIsGone. Notes none if an answer does not
+  // name them.
   void NoteHeard(Notes* notes) const {
     for (const Answered* one : answers_) {
       if (!IsLiving(*one)) continue;
@@ -116,8 +120,8 @@ class Joining {
     }
   }
 
-  // True if all members of the cluster that somebody has heard answer without data. So it is no
-  // silence that lets a new one begin.
+  // True if each member of the noted cluster answers with an empty directory. Silence is not
+  // enough, because a silent member may still have the data.
   bool ClusterIsGone() const {
     std::vector<Place> empty = {PlaceOf(facts_.flags.name, own_urls_)};
     std::vector<const google::protobuf::RepeatedPtrField<Place>*> heard;
@@ -229,7 +233,8 @@ class Joining {
     decision.identity.set_restored_revision(answer.restored_revision());
     Roster* const roster = decision.notes.mutable_roster();
     *roster = answer.card().roster();
-    // A flag that this directory has carried out or ignored stays spent.
+    // Keeps the restore ids that this directory has carried out or ignored, so that they never act
+    // again.
     store::LearnFrom(facts_.roster().ancestry(), roster->mutable_ancestry());
     const bool had_another_disk =
         answer.outcome() == IntroduceResponse::BOUND && !answer.never_started();
@@ -272,7 +277,7 @@ Decision DecideJoining(const Facts& facts) {
     Decision decision = Recording(facts);
     if (forgets) decision.identity.clear_heard_living_cluster();
     if (forgets) decision.notes.clear_heard();
-    // Before others see it, so that a repeated start uses the same one.
+    // The uuid is saved before other members see it, so that a repeated start shows the same uuid.
     if (identity.data_dir_uuid().empty()) decision.identity.set_data_dir_uuid(first.new_uuid);
     return decision;
   }

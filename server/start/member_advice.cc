@@ -19,10 +19,10 @@ namespace {
 constexpr char kDoesNotServe[] = "member does not serve";
 
 // A member with several URLs answers several times.
-Cards CardsOf(const Side& side, const Card* self = nullptr) {
+Cards CardsOf(const ClusterView& view, const Card* self = nullptr) {
   Cards cards;
   if (self != nullptr) cards.push_back(self);
-  for (const IntroduceResponse* answer : side.answers) {
+  for (const IntroduceResponse* answer : view.answers) {
     if (std::ranges::count(cards, answer->card().member_id(), &Card::member_id) == 0)
       cards.push_back(&answer->card());
   }
@@ -34,7 +34,8 @@ struct Cluster {
   bool serves = false;
 };
 
-// A quorum with a leader takes writes until it ends, so no restore could name its newest member.
+// The way to keep the data of `kept`. If that cluster serves, the other members join it. A restore
+// could lose the writes that it still takes.
 Way Keeping(const Adviser& adviser, const Cluster& kept, const std::vector<Cluster>& all) {
   Cards others;
   for (const Cluster& cluster : all) {
@@ -47,7 +48,8 @@ Way Keeping(const Adviser& adviser, const Cluster& kept, const std::vector<Clust
     return adviser.Rejoining("To keep the data of " + Listing(NamesOf(kept.members)), others,
                              &newest);
   Way way = adviser.Keeping(newest, "the writes that only " + Listing(NamesOf(others)) + " had");
-  // The latest write may be the only one of a member that has lost its directory.
+  // A member that has lost its directory and founded a cluster alone may have the latest write, but
+  // none of the older keys.
   if (newest.roster().ancestry().origin() == store::Ancestry::FOUNDED && HasData(newest) &&
       newest.roster().members_size() == 1 && !AreOneCluster(newest, *others.front())) {
     absl::StrAppend(way.mutable_condition(),
@@ -74,7 +76,8 @@ Decision Choosing(const Adviser& adviser, const std::vector<Cluster>& clusters,
 
 std::string UrlsOf(const Card& card) { return card.place().peer_urls(0); }
 
-std::optional<Decision> AdviseMoved(const Adviser& adviser, const Side& own) {
+// The advice for running members whose peer URLs differ from the registered ones.
+std::optional<Decision> AdviseMoved(const Adviser& adviser, const ClusterView& own) {
   const Roster& roster = own.card->roster();
   Cards moved = CardsOf(own, &adviser.self());
   std::erase_if(moved, [&](const Card* card) {
@@ -123,14 +126,15 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const Side& own) {
 
 }  // namespace
 
-Decision WaitingForChoice(const Facts& facts, const Sides& sides, const std::string& cause) {
+Decision WaitingForChoice(const Facts& facts, const ClusterViews& views, const std::string& cause) {
   const Adviser adviser(facts);
-  std::vector<Cluster> clusters = {{CardsOf(sides.own, &adviser.self())}};
-  for (const Side& rival : sides.rivals) clusters.push_back({CardsOf(rival), rival.has_leader});
+  std::vector<Cluster> clusters = {{CardsOf(views.own, &adviser.self())}};
+  for (const ClusterView& rival : views.rivals)
+    clusters.push_back({CardsOf(rival), rival.has_leader});
   return Choosing(adviser, clusters, cause);
 }
 
-Decision WaitingAsOlderCopy(const Facts& facts, const Side& own) {
+Decision WaitingAsOlderCopy(const Facts& facts, const ClusterView& own) {
   const Adviser adviser(facts);
   return Choosing(adviser, {{{&adviser.self()}}, {CardsOf(own), own.has_leader && !facts.running}},
                   absl::StrCat("this directory is an older copy, from before the cluster of ",
@@ -170,7 +174,7 @@ Decision WaitingBesideOriginal(const Facts& facts) {
                                    facts.flags.initial_advertise_peer_urls.front())})})});
 }
 
-Decision RefusingRemoved(const Facts& facts, const Side& own) {
+Decision RefusingRemoved(const Facts& facts, const ClusterView& own) {
   const Adviser adviser(facts);
   const Cards others = CardsOf(own);
   const auto serves = std::ranges::find_if(others, &Card::has_leader);
@@ -201,12 +205,12 @@ Decision RefusingOtherName(const Facts& facts) {
 std::optional<Decision> AdviseRunning(const Facts& facts) {
   if (!facts.answers) return std::nullopt;
   const Adviser adviser(facts);
-  const Sides sides(adviser.self(), *facts.answers);
+  const ClusterViews views(adviser.self(), *facts.answers);
   if (std::ranges::any_of(adviser.hosts(),
                           [](const Card* card) { return card->stage() == Card::RESTORES; }))
     return std::nullopt;
-  if (auto decision = AdviseMoved(adviser, sides.own)) return decision;
-  if (sides.own.has_leader || adviser.self().is_fenced()) return std::nullopt;
+  if (auto decision = AdviseMoved(adviser, views.own)) return decision;
+  if (views.own.has_leader || adviser.self().is_fenced()) return std::nullopt;
   std::vector<Way> ways = adviser.Recovering();
   ways.insert(ways.begin(), adviser.StartingSilent());
   if (!IsRegisteredHere(adviser.self()) && !adviser.silent().empty()) {

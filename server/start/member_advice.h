@@ -8,18 +8,18 @@
 #include <optional>
 #include <string>
 
+#include "server/start/cluster_views.h"
 #include "server/start/decision.h"
 #include "server/start/facts.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 
-Decision WaitingForChoice(const Facts& facts, const Sides& sides, const std::string& cause);
-// An only voter, whose cluster has gone on without this copy of its directory.
-Decision WaitingAsOlderCopy(const Facts& facts, const Side& own);
+Decision WaitingForChoice(const Facts& facts, const ClusterViews& views, const std::string& cause);
+// For an only voter whose directory is an old copy, while its cluster has since got other members.
+Decision WaitingAsOlderCopy(const Facts& facts, const ClusterView& own);
 Decision WaitingForSilentRival(const Facts& facts);
 Decision WaitingBesideOriginal(const Facts& facts);
-Decision RefusingRemoved(const Facts& facts, const Side& own);
+Decision RefusingRemoved(const Facts& facts, const ClusterView& own);
 Decision RefusingOtherName(const Facts& facts);
 
 // Nothing if the running member needs no operator, or the log of another member says what to do.

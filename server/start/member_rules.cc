@@ -12,22 +12,24 @@
 #include "base/log_values.h"
 #include "server/config/same_address.h"
 #include "server/start/cards.h"
+#include "server/start/cluster_views.h"
 #include "server/start/member_advice.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
 
-// Members call an absent one ten times a second, but a look at a dead host takes a second.
+// How long a member listens for calls before it serves alone. Members call an absent member ten
+// times a second, but a dead host delays their round by a second.
 constexpr base::Duration kShortListening = std::chrono::milliseconds(300);
 constexpr base::Duration kLongListening = std::chrono::milliseconds(1500);
 // After a power cut, the others may be starting too.
 constexpr base::Duration kForceListening = std::chrono::seconds(3);
-// A loser that cannot call the winner never yields.
+// How long the winner of two clusters waits for the loser to stop. A loser that cannot reach the
+// winner never stops.
 constexpr base::Duration kTimeToYield = std::chrono::seconds(10);
 
-// The note keeps the member away also while the rival restarts.
+// Records the rival, so that this member also stays out of service while the rival restarts.
 Decision Yielding(const Facts& facts, const Place& rival, Decision decision) {
   if (!facts.directory.notes.has_rival()) decision.action = Action::kRecord;
   decision.identity = facts.directory.identity;
@@ -44,14 +46,15 @@ Decision YieldingTo(const Facts& facts, const Card& rival, Decision waiting) {
     *decision.notes.add_rival_voters() =
         PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
   }
-  // Not at each change of the place, because the members of one rival answer in any order.
+  // Only other voters are worth a write. The rival's place changes often, because its members
+  // answer in any order.
   if (!std::ranges::equal(decision.notes.rival_voters(), facts.directory.notes.rival_voters(), {},
                           &Place::name, &Place::name))
     decision.action = Action::kRecord;
   return decision;
 }
 
-bool HasForceOrder(const Facts& facts) {
+bool HasPendingForce(const Facts& facts) {
   return facts.flags.force_new_cluster && !facts.directory.identity.forced_new_cluster();
 }
 
@@ -66,29 +69,33 @@ std::string ConflictText(const Card& self, const Card& rival) {
   if ((id != 0 && id == rival.roster().ancestry().id()) || DiffersOnlyInTrail(self, rival)) {
     return absl::StrCat(
         rival.place().name(), " is on another branch of the history ",
-        store::HistoryText(self.roster().ancestry()),
+        store::IncarnationText(self.roster().ancestry()),
         ", as if disks had gone back to older copies. Each side has entries that the other lacks");
   }
   return absl::StrCat(rival.place().name(), " is in another cluster, with the history ",
-                      store::HistoryText(rival.roster().ancestry()), ". This directory has ",
-                      store::HistoryText(self.roster().ancestry()));
+                      store::IncarnationText(rival.roster().ancestry()), ". This directory has ",
+                      store::IncarnationText(self.roster().ancestry()));
 }
 
-// The only voter writes each change of members itself. If it lacks one, its disk has gone back.
-std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self, const Side& own) {
+// An only voter commits each change of members itself. If it lacks a change that another member
+// has, its disk was rolled back, and it must not serve.
+std::optional<Decision> DecideOlderCopy(const Facts& facts, const Card& self,
+                                        const ClusterView& own) {
   const Card& newest = *own.card;
   const uint64_t index = newest.roster().index();
   if (!IsOnlyVoter(self.roster(), self.member_id()) || index <= self.roster().index() ||
       !IsRegisteredHere(self))
     return std::nullopt;
-  // A copy that has registered its own address is no successor, unless the list names it.
+  // A copy of this member that runs at another address is a cluster of its own, unless
+  // --initial-cluster names that address.
   if (newest.member_id() == self.member_id() && !Lists(self, newest.place())) return std::nullopt;
   if (!facts.unnoted) return Decision{Action::kReadLog};
   if (facts.unnoted->after < index && index <= facts.unnoted->last) return std::nullopt;
   return YieldingTo(facts, newest, WaitingAsOlderCopy(facts, own));
 }
 
-std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self, const Side& own) {
+std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self,
+                                      const ClusterView& own) {
   for (const IntroduceResponse* answer : own.answers) {
     const Card& card = answer->card();
     if (!card.has_leader() || !HasRemoved(card.roster(), self.member_id()) ||
@@ -104,9 +111,9 @@ std::optional<Decision> DecideRemoval(const Facts& facts, const Card& self, cons
   return std::nullopt;
 }
 
-// A voter follows a restore to which the quorum of its history has consented. A reader is part of
-// no quorum, so it follows when its voters are gone.
-bool FollowsRestore(const Facts& facts, const Side& own, const IntroduceResponse& restored) {
+// True if this member must give up its data and join the restored cluster. A voter does so if a
+// quorum of its incarnation has consented. A read replica does so when its voters are gone.
+bool FollowsRestore(const Facts& facts, const ClusterView& own, const IntroduceResponse& restored) {
   const Ancestry& ancestry = facts.roster().ancestry();
   if (!restored.card().has_leader() || restored.token_hash() != facts.token_hash) return false;
   const bool is_later = !std::ranges::all_of(restored.restore_ids(), [&](const std::string& id) {
@@ -123,41 +130,47 @@ bool FollowsRestore(const Facts& facts, const Side& own, const IntroduceResponse
          std::ranges::none_of(own.answers, votes, &IntroduceResponse::answerer);
 }
 
-std::optional<Decision> DecideAmong(const Facts& facts, const Card& self, const Sides& sides) {
-  if (auto decision = DecideOlderCopy(facts, self, sides.own)) return decision;
-  if (MayRejoin(facts.flags) && !HasForceOrder(facts)) {
-    if (auto decision = DecideRemoval(facts, self, sides.own)) return decision;
-    for (const Side& rival : sides.rivals) {
+// Decides whether this member must rejoin or yield, given the clusters that answer.
+std::optional<Decision> DecideAmongClusters(const Facts& facts, const Card& self,
+                                            const ClusterViews& views) {
+  if (auto decision = DecideOlderCopy(facts, self, views.own)) return decision;
+  if (MayRejoin(facts.flags) && !HasPendingForce(facts)) {
+    if (auto decision = DecideRemoval(facts, self, views.own)) return decision;
+    for (const ClusterView& rival : views.rivals) {
       for (const IntroduceResponse* answer : rival.answers) {
-        if (FollowsRestore(facts, sides.own, *answer) && !IsCopyBeside(self, answer->card()))
+        if (FollowsRestore(facts, views.own, *answer) && !IsCopyBeside(self, answer->card()))
           return Rejoining(facts, *answer, "outdated", "the cluster was restored");
       }
     }
   }
-  for (const Side& rival : sides.rivals) {
-    // After an upgrade or a takeover, the larger side has no roster yet to show its quorum.
-    if (sides.own.card->roster().members().empty() && !facts.running &&
-        !Claims(*rival.card, self.place()) &&
+  for (const ClusterView& rival : views.rivals) {
+    // After an upgrade or a takeover, this member has no roster that shows its quorum. It does not
+    // yield to a smaller cluster then.
+    if (views.own.card->roster().members().empty() && !facts.running &&
+        !HasMemberAt(*rival.card, self.place()) &&
         CountVoters(rival.card->roster()) < facts.directory.voters)
       continue;
-    const bool must_yield = MustYield(sides.own, rival);
-    // The others may need this member to gather their quorum. The blank cluster yields then.
-    const bool is_needed = rival.is_blank && !sides.own.is_blank && !facts.running;
-    const bool must_wait = rival.has_quorum && !rival.is_fenced && !sides.own.has_quorum &&
-                           !sides.own.is_fenced && !is_needed &&
+    const bool must_yield = MustYield(views.own, rival);
+    // This member's peers may need it for their quorum. The rival has no keys, and yields to that
+    // quorum.
+    const bool is_needed = rival.has_no_keys && !views.own.has_no_keys && !facts.running;
+    const bool must_wait = rival.has_quorum && !rival.is_fenced && !views.own.has_quorum &&
+                           !views.own.is_fenced && !is_needed &&
                            !base::Planted("rivals-both-serve");
     if (!must_yield && !must_wait) continue;
     Decision decision = YieldingTo(facts, *rival.card,
-                                   WaitingForChoice(facts, sides, ConflictText(self, *rival.card)));
+                                   WaitingForChoice(facts, views, ConflictText(self, *rival.card)));
     if (DiffersOnlyInTrail(self, *rival.card)) decision.notes.set_has_forked(true);
-    // Without the note, this member still counts for a quorum, to which the rival would yield.
+    // Only waits, and records no rival. So this member still counts for a quorum, to which the
+    // rival would yield.
     if (!must_yield) decision.action = Action::kWait;
     return decision;
   }
   return std::nullopt;
 }
 
-// The flag counts at the first start that has it, also if it does nothing there.
+// Records whether this start has --force-new-cluster. The flag acts only at the first start that
+// has it, so a forgotten flag does nothing later.
 Decision NotingForceFlag(const Facts& facts, const char* why_ignored) {
   Decision decision = Recording(facts);
   decision.identity.set_forced_new_cluster(facts.flags.force_new_cluster);
@@ -168,7 +181,7 @@ Decision NotingForceFlag(const Facts& facts, const char* why_ignored) {
   return decision;
 }
 
-std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const Side& own) {
+std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const ClusterView& own) {
   const bool has_flag = facts.flags.force_new_cluster;
   if (has_flag == facts.directory.identity.forced_new_cluster()) return std::nullopt;
   if (has_flag && base::Planted("force-flag-stays-armed")) {
@@ -186,7 +199,8 @@ std::optional<Decision> DecideForce(const Facts& facts, const Card& self, const 
   return NotingForceFlag(facts, "a quorum of the cluster runs");
 }
 
-// A force often runs on another host, or on a private port. New members must not call the old one.
+// Registers the peer URLs of a forced member. A force often runs on another host or port, and new
+// members must not call the old address.
 std::optional<Decision> DecideMove(const Facts& facts, const Card& self) {
   const Roster& roster = self.roster();
   const bool was_forced =
@@ -203,23 +217,25 @@ std::optional<Decision> DecideMove(const Facts& facts, const Card& self) {
                   "this forced member is alone, and does not answer at its registered peer URLs"};
 }
 
-// Silence ends no conflict, because the rival may only restart.
-Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& sides) {
+// Decides whether a member that has yielded may serve again. The rival's silence is not enough,
+// because the rival may only be restarting.
+Decision DecideAfterYielding(const Facts& facts, const Card& self, const ClusterViews& views) {
   const Place& place = facts.directory.notes.rival();
-  // A cluster that starts cannot always show that it is blank.
-  const bool has_only_blank_rivals = !sides.own.is_blank && !sides.rivals.empty() &&
-                                     std::ranges::all_of(sides.rivals, [](const Side& rival) {
-                                       return rival.is_blank && rival.has_leader;
-                                     });
-  if (!sides.own.has_leader && !has_only_blank_rivals) {
-    for (const Side& rival : sides.rivals) {
+  // A rival can only prove that it has no keys when it has a leader, which may be after this member
+  // has yielded.
+  const bool rivals_have_no_keys = !views.own.has_no_keys && !views.rivals.empty() &&
+                                   std::ranges::all_of(views.rivals, [](const ClusterView& rival) {
+                                     return rival.has_no_keys && rival.has_leader;
+                                   });
+  if (!views.own.has_leader && !rivals_have_no_keys) {
+    for (const ClusterView& rival : views.rivals) {
       const bool yields_too = std::ranges::any_of(
           rival.answers, [](const auto* answer) { return answer->card().stage() == Card::YIELDS; });
-      if (!rival.is_fenced && !(yields_too && Outranks(*sides.own.card, *rival.card)))
+      if (!rival.is_fenced && !(yields_too && Outranks(*views.own.card, *rival.card)))
         return Yielding(facts, place,
-                        WaitingForChoice(facts, sides, ConflictText(self, *rival.card)));
+                        WaitingForChoice(facts, views, ConflictText(self, *rival.card)));
     }
-    // Whoever has answered is not in the rival, or has given way.
+    // No rival is left here. So a noted voter that answers has left the rival, or has yielded.
     const auto is_gone = [&](const Place& at) {
       return IsAt(at.name(), at.peer_urls(), self.place()) ||
              std::ranges::any_of(*facts.answers, [&](const auto& one) {
@@ -241,8 +257,9 @@ Decision DecideAfterYielding(const Facts& facts, const Card& self, const Sides& 
   return decision;
 }
 
-// The copy would speak for the original, and end it by its higher boot number.
-std::optional<Decision> DecideClone(const Facts& facts, const Card& self, const Side& own) {
+// Keeps a copied directory from running beside its original. Peers would take the copy for the
+// member, and its higher boot number would end the original.
+std::optional<Decision> DecideCopy(const Facts& facts, const Card& self, const ClusterView& own) {
   if (IsRegisteredHere(self) || self.roster().members_size() < 2) return std::nullopt;
   const bool original_runs = std::ranges::any_of(own.answers, [&](const auto* answer) {
     const Card& other = answer->card();
@@ -254,13 +271,14 @@ std::optional<Decision> DecideClone(const Facts& facts, const Card& self, const 
   return WaitingBesideOriginal(facts);
 }
 
-// A loser serves until its next look. An older release does not look.
-bool AwaitsLoser(const Facts& facts, const Sides& sides) {
-  return facts.listened < kTimeToYield && !facts.flags.dry_run && !sides.own.has_leader &&
+// True while a losing cluster still serves. It stops after it has next asked this member. An older
+// release never asks, so nobody waits for it.
+bool AwaitsLoser(const Facts& facts, const ClusterViews& views) {
+  return facts.listened < kTimeToYield && !facts.flags.dry_run && !views.own.has_leader &&
          std::ranges::any_of(
-             sides.rivals,
-             [&](const Side& loser) {
-               return loser.has_leader && loser.card->process() != 0 && MustYield(loser, sides.own);
+             views.rivals,
+             [&](const ClusterView& loser) {
+               return loser.has_leader && loser.card->process() != 0 && MustYield(loser, views.own);
              });
 }
 
@@ -291,32 +309,33 @@ Decision DecideMember(const Facts& facts) {
   if (auto decision = DecideName(facts)) return *std::move(decision);
   const Card self = CardOf(facts);
   if (!facts.answers) {
-    // Its own name is expected if the roster has other URLs for it than the flags.
+    // A leader's answer is enough, unless this may be a copy or has a rival. ExpectedMembers has
+    // the member's own name if the roster has other URLs for it than the flags.
     const bool is_plain =
         !ExpectedMembers(facts).contains(facts.flags.name) && !facts.directory.notes.has_rival();
     return {is_plain ? Action::kLookForLeader : Action::kLook};
   }
-  const Sides sides(self, *facts.answers);
-  if (auto decision = DecideAmong(facts, self, sides)) {
-    // Otherwise the flag would act when the rival restarts.
+  const ClusterViews views(self, *facts.answers);
+  if (auto decision = DecideAmongClusters(facts, self, views)) {
+    // Uses up --force-new-cluster now. Otherwise the flag would act while the rival restarts.
     if (decision->notes.has_rival() &&
         facts.flags.force_new_cluster != identity.forced_new_cluster())
       return NotingForceFlag(facts, "another cluster runs in this one's place");
     return *std::move(decision);
   }
-  // Without a quorum, listening delays nothing.
+  // A member without a quorum listens too, because it could not serve meanwhile anyway.
   if (IsOnlyVoter(self.roster(), self.member_id()) ||
-      (!sides.own.has_quorum && CountVoters(self.roster()) > 0)) {
+      (!views.own.has_quorum && CountVoters(self.roster()) > 0)) {
     if (auto decision = ListenBeforeServingAlone(facts)) return *std::move(decision);
   }
-  if (auto decision = DecideForce(facts, self, sides.own)) return *std::move(decision);
-  if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, sides);
-  if (HasRemoved(sides.own.card->roster(), self.member_id()) && !MayRejoin(facts.flags) &&
-      !IsCopyBeside(self, *sides.own.card))
-    return RefusingRemoved(facts, sides.own);
+  if (auto decision = DecideForce(facts, self, views.own)) return *std::move(decision);
+  if (facts.directory.notes.has_rival()) return DecideAfterYielding(facts, self, views);
+  if (HasRemoved(views.own.card->roster(), self.member_id()) && !MayRejoin(facts.flags) &&
+      !IsCopyBeside(self, *views.own.card))
+    return RefusingRemoved(facts, views.own);
   if (auto decision = DecideMove(facts, self)) return *std::move(decision);
-  if (auto decision = DecideClone(facts, self, sides.own)) return *std::move(decision);
-  if (AwaitsLoser(facts, sides)) return {Action::kListen};
+  if (auto decision = DecideCopy(facts, self, views.own)) return *std::move(decision);
+  if (AwaitsLoser(facts, views)) return {Action::kListen};
   return {.action = Action::kOpen,
           .why = "the directory has a member, and no other cluster takes its place"};
 }
@@ -324,9 +343,9 @@ Decision DecideMember(const Facts& facts) {
 std::optional<Decision> Reconsider(const Facts& facts) {
   if (!facts.answers || facts.answers->empty()) return std::nullopt;
   const Card self = CardOf(facts);
-  const Sides sides(self, *facts.answers);
-  if (auto decision = DecideAmong(facts, self, sides)) return decision;
-  return DecideClone(facts, self, sides.own);
+  const ClusterViews views(self, *facts.answers);
+  if (auto decision = DecideAmongClusters(facts, self, views)) return decision;
+  return DecideCopy(facts, self, views.own);
 }
 
 bool MayRejoin(const Config& flags) {
@@ -348,13 +367,13 @@ Decision Rejoining(const Facts& facts, const IntroduceResponse& cluster, std::st
 
 std::optional<Decision> ListenBeforeServingAlone(const Facts& facts) {
   const bool may_have_grown = !facts.flags.auto_members.empty() && !facts.directory.has_member();
-  const bool leaves_others = HasForceOrder(facts) && CountVoters(facts.roster()) > 1;
+  const bool leaves_others = HasPendingForce(facts) && CountVoters(facts.roster()) > 1;
   if (facts.listened >= (leaves_others    ? kForceListening
                          : may_have_grown ? kLongListening
                                           : kShortListening))
     return std::nullopt;
   return Decision{.action = Action::kListen,
-                  .opens_alone = !HasRestoreOrder(facts) &&
+                  .opens_alone = !HasPendingRestore(facts) &&
                                  IsOnlyVoter(facts.roster(), facts.directory.identity.member_id())};
 }
 

@@ -16,8 +16,8 @@ namespace server::start {
 // Requires: the directory has a member.
 Decision DecideMember(const Facts& facts);
 
-// The part of it that a running member asks again and again. Nothing: the member goes on.
-// Requires: the answers, and the unnoted entries.
+// The rules that a running member checks again and again. Returns nothing if the member may go on.
+// Requires: facts.answers and facts.unnoted are fetched.
 std::optional<Decision> Reconsider(const Facts& facts);
 
 // True if the flags let this member join again by itself.
@@ -27,8 +27,8 @@ bool MayRejoin(const Config& flags);
 Decision Rejoining(const Facts& facts, const IntroduceResponse& cluster, std::string label,
                    std::string why);
 
-// A member that needs no vote of others first gives them time to call, because it may have
-// forgotten them. Nothing when that time has passed.
+// A member that needs no votes first gives other members time to call, because a lost or older disk
+// may have made it forget them. Returns nothing when that time has passed.
 std::optional<Decision> ListenBeforeServingAlone(const Facts& facts);
 
 }  // namespace server::start

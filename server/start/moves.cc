@@ -17,8 +17,9 @@ std::vector<std::string> ListedUrls(const Card& card, const auto& fits) {
   return {found->peer_urls().begin(), found->peer_urls().end()};
 }
 
-// This member calls only those in its list, so that a copy never reaches the originals.
-Moves MovesOfList(const Card& self, const Side& own) {
+// For a member that has moved. It calls the others only at their listed URLs, so that a copy never
+// reaches the original cluster.
+Moves MovesOfList(const Card& self, const ClusterView& own) {
   Moves moves;
   for (const RosterMember& member : own.card->roster().members()) {
     const auto is_registered = [&](const Place& listed) {
@@ -39,7 +40,7 @@ Moves MovesOfList(const Card& self, const Side& own) {
 
 }  // namespace
 
-Moves MovesIn(const Card& self, const Side& own) {
+Moves MovesIn(const Card& self, const ClusterView& own) {
   const Roster& roster = own.card->roster();
   if (HasMoved(roster, self)) return MovesOfList(self, own);
   if (!IsRegisteredIn(roster, self)) return {};
@@ -49,7 +50,7 @@ Moves MovesIn(const Card& self, const Side& own) {
     const Card& card = answer->card();
     if (IsRegisteredIn(roster, card)) registered.insert(card.member_id());
     if (card.stage() != Card::RUNS || !HasMoved(roster, card)) continue;
-    // A copy lists other peers.
+    // A member that does not list this one is a copy for another cluster.
     if (!Lists(card, self.place())) continue;
     moves[card.member_id()] = ListedUrls(
         card, [&](const Place& one) { return IsAt(one.name(), one.peer_urls(), card.place()); });
@@ -58,7 +59,8 @@ Moves MovesIn(const Card& self, const Side& own) {
   const size_t voters = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
     return !member.is_learner() && registered.contains(member.id());
   });
-  // Such a quorum can run `member update`, and needs no guess.
+  // If the voters at their registered URLs are a quorum, the operator can run `member update`, and
+  // no guess is needed.
   return voters > CountVoters(roster) / 2 ? Moves() : moves;
 }
 

@@ -13,14 +13,15 @@
 #include <string>
 #include <vector>
 
+#include "server/start/cluster_views.h"
 #include "server/start/facts.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 
-// By member id, the URLs that replace the registered ones. None: this member does not call it.
+// By member id, the URLs that replace the registered ones. An empty list means that the member is
+// not called.
 using Moves = std::map<uint64_t, std::vector<std::string>>;
 
-Moves MovesIn(const Card& self, const Side& own);
+Moves MovesIn(const Card& self, const ClusterView& own);
 
 }  // namespace server::start

@@ -35,7 +35,7 @@ void AddRow(const Card& card, InspectResponse* report) {
   if (!card.place().peer_urls().empty()) row->set_peer_url(card.place().peer_urls(0));
   row->set_state(StateOf(card));
   if (card.member_id() == 0) return;
-  row->set_history(store::HistoryText(card.roster().ancestry()));
+  row->set_history(store::IncarnationText(card.roster().ancestry()));
   *row->mutable_contents() = ContentsOf(card);
 }
 

@@ -11,13 +11,15 @@
 namespace server::start {
 namespace {
 
+// Adds to the applied ancestry what only this member has noted.
 void AddNoted(const Ancestry& noted, Ancestry* applied) {
-  // Otherwise the members would put back what the others have dropped, for ever.
+  // A full list gets no more ids. Otherwise members would for ever put back the ids that others
+  // have dropped.
   for (const std::string& id : noted.restore_ids()) {
     if (applied->restore_ids_size() < store::kAncestryItemsMax && !store::HasRestore(*applied, id))
       applied->add_restore_ids(id);
   }
-  // Without an id, the record cannot show that a force has followed it.
+  // A record without an id cannot show that a force came later, so the noted force wins.
   const bool is_outdated = applied->origin() == Ancestry::UNKNOWN ||
                            (applied->id() == 0 && noted.origin() == Ancestry::FORCED);
   if (!is_outdated || noted.origin() == Ancestry::UNKNOWN) return;

@@ -62,6 +62,8 @@ Way BeginningEmpty(const Facts& facts) {
                  "an only member then serves an empty store");
 }
 
+// Datum keeps a placeholder at member/, so that it notices a runbook that removes or replaces that
+// folder. This refuses a placeholder that does not belong to the data beside it.
 std::optional<Decision> DecidePlaceholder(const Facts& facts) {
   const Directory& directory = facts.directory;
   const MemberFolder& folder = directory.folder;
@@ -110,8 +112,9 @@ std::optional<Decision> DecideMemberFolder(const Facts& facts) {
       if (!directory.has_unfinished_takeover) return DecidePlaceholder(facts);
       break;
     case MemberFolder::Kind::kOfEtcd:
-      // `datumctl snapshot restore` has imported this member/, or a first start prints that
-      // command. Notes alone, such as a consent, are no import.
+      // No takeover if `datumctl snapshot restore` has already imported this member/. With
+      // --takeover=off, a first start prints that command. A directory with only notes, such as a
+      // consent, was not imported.
       if (!has_mark &&
           (directory.has_member() || directory.has_data || facts.flags.takeover == "off"))
         return std::nullopt;
@@ -164,7 +167,8 @@ Decision DecideStep(const Facts& facts) {
 
 Decision Decide(const Facts& facts) {
   Decision decision = DecideStep(facts);
-  // Only a member that waits needs this, for the operator. It may take a while.
+  // The advice of a waiting member names its revision. Reading that takes a while, so other starts
+  // skip it.
   if (decision.action == Action::kWait && facts.directory.has_data && !facts.contents)
     return {Action::kReadContents};
   return decision;

@@ -13,7 +13,7 @@
 namespace server::start {
 namespace {
 
-// How long a fact counts that keeps the member waiting.
+// While the member waits, it fetches these facts again after this time.
 constexpr base::Duration kTracesLifetime = std::chrono::seconds(2);
 constexpr base::Duration kSourceLifetime = std::chrono::seconds(10);
 
@@ -46,7 +46,7 @@ absl::StatusOr<bool> Starter::Fetch(const Decision& decision) {
     }
     case Action::kReadContents:
       facts_.contents = host_->ReadContents();
-      // The others must see it before they give advice.
+      // Asking again also shows the new card, which the other members need for their advice.
       facts_.answers.reset();
       return true;
     case Action::kReadBackups:
@@ -79,7 +79,8 @@ absl::StatusOr<bool> Starter::Fetch(const Decision& decision) {
   }
 }
 
-// A member shows itself before it looks. So of two that start together, one sees the other.
+// A member opens its port before it asks the others. So if two members start together, at least one
+// sees the other.
 absl::Status Starter::Look(bool for_leader) {
   facts_.free_bytes = host_->FreeBytes();
   RETURN_IF_ERROR(host_->Show(EarlyAnswers(facts_)));
@@ -160,11 +161,13 @@ void Starter::ForgetWhatMayChange() {
   const bool lacks_source =
       facts_.source && (!facts_.source->ok() || (*facts_.source)->rank.empty());
   if (lacks_source && now >= source_due_) facts_.source.reset();
-  // A restore that has got so far needs no traces, and an archive that hangs would slow each round.
+  // A restore that has looked for its source needs no traces any more, and an archive that hangs
+  // would slow each round.
   if (now < traces_due_ || facts_.source) return;
   facts_.archive.reset();
-  // A broken directory has never kept a member from joining.
-  if (facts_.backups && (!facts_.backups->data.empty() || HasRestoreOrder(facts_)))
+  // Only backups that were found, or a restore, make the member wait. An unreadable --backup-dir
+  // does not, so it is not read again.
+  if (facts_.backups && (!facts_.backups->data.empty() || HasPendingRestore(facts_)))
     facts_.backups.reset();
 }
 

@@ -37,13 +37,14 @@ class Host {
 
   // Opens the peer port, or changes its answers.
   virtual absl::Status Show(EarlyAnswers answers) = 0;
-  // Asks the expected members and the callers. `for_leader`: one answer that shows a leader of this
-  // member's cluster is enough.
+  // Fetches the cards of the expected members and of recent callers. With `for_leader`, it returns
+  // at the first answer that shows a leader of this member's cluster.
   virtual Answers Look(const Facts& facts, bool for_leader) = 0;
-  // Requires: the addresses are from the last look.
+  // Asks to found or join a cluster. Requires: the addresses are from the last Look.
   virtual Answers Introduce(const std::map<std::string, IntroduceRequest>& requests) = 0;
 
-  // An error leaves no files, and only Cancelled ends the start.
+  // Restores the source beside the old data. An error leaves no files, and only Cancelled ends the
+  // start.
   virtual absl::StatusOr<Staged> Stage(const Identity& identity, const RestorePlan& plan) = 0;
   virtual void Unstage() = 0;
   virtual absl::Status Record(const Decision& decision) = 0;
@@ -57,7 +58,7 @@ class Starter {
   Starter(const Config* flags, uint64_t random, Host* host, const base::Clock* clock)
       : host_(host), clock_(clock), facts_(flags, random) {}
 
-  // Never one that only fetches a fact.
+  // The next decision that is not the mere fetch of a fact.
   absl::StatusOr<Decision> Next();
   // Returns false if a source has failed, which is tried again later. Requires: `decision` does not
   // end the start.

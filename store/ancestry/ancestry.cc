@@ -65,7 +65,7 @@ bool HasReplaced(const Ancestry& later, const Ancestry& earlier) {
   return earlier.id() != 0 && std::ranges::count(later.replaced(), earlier.id()) > 0;
 }
 
-std::string HistoryText(const Ancestry& ancestry) {
+std::string IncarnationText(const Ancestry& ancestry) {
   std::string text =
       ancestry.id() == 0 ? "unknown" : absl::StrCat(absl::Hex(ancestry.id(), absl::kZeroPad16));
   if (ancestry.origin() == Ancestry::UNKNOWN) return text;

@@ -50,6 +50,6 @@ bool DescendsFrom(const Ancestry& later, const Ancestry& earlier);
 bool HasReplaced(const Ancestry& later, const Ancestry& earlier);
 
 // For example "5d0c19e2a7b3f846 (restored from 91aa04c7be20d153)".
-std::string HistoryText(const Ancestry& ancestry);
+std::string IncarnationText(const Ancestry& ancestry);
 
 }  // namespace store

@@ -116,7 +116,7 @@ absl::Status SortedSpool::Add(const Item& item) {
                            static_cast<uint32_t>(item.head.size()),
                            static_cast<uint32_t>(item.body.size())};
   const size_t bytes = sizeof sizes + item.key.size() + item.head.size() + item.body.size();
-  if (unsorted_.size() + places_.size() * sizeof(Place) + bytes > run_bytes_) {
+  if (unsorted_.size() + places_.size() * sizeof(ItemRef) + bytes > run_bytes_) {
     if (file_ == nullptr && !path_.empty()) {
       static std::atomic<uint64_t> number = 0;
       const std::string path = absl::StrCat(path_, "-", ++number);
@@ -142,8 +142,8 @@ absl::Status SortedSpool::Finish() {
 
 absl::Status SortedSpool::Spill() {
   if (places_.empty()) return absl::OkStatus();
-  for (Place& place : places_) place.rank = RankOf(KeyAt(&unsorted_[place.at]));
-  std::sort(places_.begin(), places_.end(), [this](const Place& a, const Place& b) {
+  for (ItemRef& place : places_) place.rank = RankOf(KeyAt(&unsorted_[place.at]));
+  std::sort(places_.begin(), places_.end(), [this](const ItemRef& a, const ItemRef& b) {
     if (a.rank != b.rank) return a.rank < b.rank;
     return std::pair(KeyAt(&unsorted_[a.at]), a.at) < std::pair(KeyAt(&unsorted_[b.at]), b.at);
   });

@@ -69,7 +69,7 @@ class SortedSpool {
     Section bodies;
   };
   // An item in unsorted_.
-  struct Place {
+  struct ItemRef {
     uint64_t rank = 0;
     size_t at = 0;
   };
@@ -85,7 +85,7 @@ class SortedSpool {
   // All keys begin with this.
   std::string common_;
   std::string unsorted_;
-  std::vector<Place> places_;
+  std::vector<ItemRef> places_;
   std::vector<Run> runs_;
   // The runs are in the file if there is one, and otherwise in memory_.
   std::unique_ptr<base::File> file_;

@@ -60,7 +60,7 @@ void PrintCopies(const std::vector<server::Copy>& copies,
   Rows rows;
   for (const server::Copy& copy : copies) {
     const auto number = [&](auto value) { return copy.read.ok() ? absl::StrCat(value) : ""; };
-    rows.push_back({copy.path, copy.member, store::HistoryText(copy.ancestry),
+    rows.push_back({copy.path, copy.member, store::IncarnationText(copy.ancestry),
                     number(copy.revision), number(copy.term), number(copy.index),
                     LastWriteOf(copy)});
   }

@@ -29,7 +29,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string DeedOf(const Decision& decision) {
+std::string TextOfAction(const Decision& decision) {
   switch (decision.action) {
     case Action::kOpen:
       return "open the data directory";
@@ -71,7 +71,7 @@ void PrintFacts(const Facts& facts, std::ostream* out) {
   const auto describe = [](uint64_t member_id, const Roster& roster) {
     if (member_id == 0) return std::string("no member");
     return absl::StrCat("member ", base::Hex(member_id), " of history ",
-                        store::HistoryText(roster.ancestry()));
+                        store::IncarnationText(roster.ancestry()));
   };
   *out << "Directory: " << base::Printable(facts.flags.data_dir) << ": "
        << describe(facts.directory.identity.member_id(), facts.roster()) << "\n";
@@ -104,7 +104,7 @@ bool CopyTree(const fs::path& from, const fs::path& to) {
   const std::string name = from.filename();
   std::error_code error;
   if (name == "spare") return true;
-  // No start writes to these, and they are large.
+  // These files are large, and no start changes them, so a link is enough.
   if (name.ends_with(".sst") || name.ends_with(".blob") || name == "snap" || name == "wal") {
     fs::create_symlink(from, to, error);
     return !error;
@@ -125,7 +125,7 @@ bool CopyDirectory(const std::string& from, const std::string& to) {
   });
 }
 
-// These need nothing but the directory.
+// True for actions that need no other member, so that a dry run can try them on a copy.
 bool IsLocal(Action action) {
   return action == Action::kOpen || action == Action::kForce || action == Action::kMove ||
          action == Action::kWipe || action == Action::kAdopt || action == Action::kFinishSwap ||
@@ -153,7 +153,7 @@ absl::Status StartOnCopy(const Surroundings& around) {
   return WithAdvice(around, *facts, Storage::Open(around.config).status());
 }
 
-// `remark` gets the reason if there was no trial.
+// Runs the start on a copy of the directory. If that is not possible, `remark` gets the reason.
 absl::Status TryOnCopy(const Surroundings& around, std::string* remark) {
   const std::string path = AbsolutePath(around.config.data_dir);
   // Files that change during the copy would look damaged.
@@ -180,7 +180,7 @@ absl::Status DescribeStart(const Surroundings& around, std::ostream* out) {
   LocalHost host(&around);
   Starter starter(&around.config, base::EntropySeed(), &host, around.clock);
   ASSIGN_OR_RETURN(Decision decision, starter.Next());
-  LogSpentFlags(starter.facts());
+  LogIgnoredFlags(starter.facts());
   bool listens = false;
   while (decision.action == Action::kRecord || decision.action == Action::kListen) {
     if (!decision.event.empty() && !decision.notes.has_rival())
@@ -196,7 +196,7 @@ absl::Status DescribeStart(const Surroundings& around, std::ostream* out) {
   if (IsLocal(decision.action)) outcome = TryOnCopy(around, &unchecked);
   if (!outcome.ok() && decision.action != Action::kRefuse)
     decision = {.action = Action::kRefuse, .why = std::string(outcome.message())};
-  *out << "This start would " << DeedOf(decision)
+  *out << "This start would " << TextOfAction(decision)
        << (listens && outcome.ok() ? ", unless a cluster calls that expects this member" : "")
        << ".\n";
   for (const auto& [title, text] : {std::pair("Why: ", decision.why),

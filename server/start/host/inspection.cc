@@ -37,7 +37,7 @@ void AddPromises(const store::Promises& promises, Directory* directory) {
   directory->identity = promises.identity().value_or(Identity());
   Notes notes;
   if (!notes.ParseFromString(promises.notes())) notes.Clear();
-  // Each record in the copy ends with its write number.
+  // meta-copy ends each record with a write number, which parses as an unknown field.
   directory->identity.DiscardUnknownFields();
   notes.DiscardUnknownFields();
   directory->voters = promises.configuration().second.voters().size();
@@ -45,7 +45,8 @@ void AddPromises(const store::Promises& promises, Directory* directory) {
   directory->is_unused = directory->has_member() && directory->has_data && promises.boots() == 0 &&
                          promises.configuration().first == raft::Index(1);
   directory->notes = ValidNotes(notes, directory->identity, promises.boots());
-  // Release 0.3 has restored it, and has noted no number of voters. So the list decides.
+  // Release 0.3 has restored this directory without noting how many voters to await. With the
+  // largest number, --initial-cluster decides.
   if (directory->is_unused && !notes.has_roster() && !directory->identity.restore_ids().empty()) {
     Ancestry* const ancestry = directory->notes.mutable_roster()->mutable_ancestry();
     ancestry->set_origin(Ancestry::RESTORED);
@@ -101,7 +102,7 @@ absl::StatusOr<UnnotedEntries> InspectLog(const std::string& data_dir) {
   store::IndexedConfiguration newest = promises->configuration();
   if (!log.configurations.empty() && log.configurations.back().first > newest.first)
     newest = log.configurations.back();
-  // Other voters can go on without this member.
+  // With other voters, the membership can have changed without this member at any later index.
   return UnnotedEntries{.last =
                             newest.second.voters().size() > 1 ? UINT64_MAX : newest.first.value()};
 }

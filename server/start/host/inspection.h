@@ -16,7 +16,8 @@ namespace server::start {
 // Without a slash at the end.
 std::string AbsolutePath(const std::string& path);
 
-// Without the copy of its promises, the directory seems to have no member.
+// It reads the identity from meta-copy. If that file is missing, the directory seems to have no
+// member.
 absl::StatusOr<Directory> InspectDirectory(const std::string& data_dir);
 
 // Requires: the member is the only voter of its roster.

@@ -56,10 +56,12 @@ absl::Status LocalHost::Lock() {
 }
 
 absl::StatusOr<Directory> LocalHost::Inspect() {
-  // Not before, because a directory that is refused must stay as it is.
+  // The lock creates a file, so a directory without Datum's data is not locked. It may be refused,
+  // and must then stay as it is.
   if (!OwnData(config_.data_dir).empty()) RETURN_IF_ERROR(Lock());
   ASSIGN_OR_RETURN(Directory found, InspectDirectory(config_.data_dir));
-  // A member that waits shows its revision to a restore. Before format 7, it has saved no trail.
+  // A waiting member shows its revision, so that a restore can begin above it. Before format 7, no
+  // trail has that revision, so it is read from the data.
   const std::string& id = config_.restore.id;
   const bool waits = found.notes.has_rival() ||
                      (!id.empty() && !store::HasRestore(found.notes.roster().ancestry(), id));
@@ -70,7 +72,7 @@ absl::StatusOr<Directory> LocalHost::Inspect() {
   if (found.has_member() || found.has_unfinished_swap || directory_ == nullptr ||
       !Exists(directory_->meta()))
     return found;
-  // The copy may be damaged or behind. This repairs it from meta/.
+  // meta-copy may be damaged or outdated. Opening the promises repairs it from meta/.
   const absl::Status repaired = OpenPromises(&files_, *directory_).status();
   if (!absl::IsDataLoss(repaired)) RETURN_IF_ERROR(repaired);
   return InspectDirectory(config_.data_dir);
@@ -128,7 +130,8 @@ absl::StatusOr<std::shared_ptr<const std::string>> LocalHost::Scratch() {
 }
 
 absl::StatusOr<Source> LocalHost::FindSource(const Identity& identity) {
-  // Both must fail at the first member that restarts, while the old cluster still has its quorum.
+  // A bad list or identity file must fail at the first member that restarts, while the old cluster
+  // still has its quorum.
   RETURN_IF_ERROR(ComputeInitialCluster(config_, PatientResolver(around_.stop_asked)).status());
   const absl::Status keys = age::ReadIdentities(config_.restore.identity_file).status();
   if (!keys.ok())
@@ -150,19 +153,19 @@ absl::Status LocalHost::Show(EarlyAnswers answers) {
   if (port_ != nullptr || config_.dry_run) return absl::OkStatus();
   port_ = std::make_unique<WaitingPort>();
   return port_->Open(config_, around_.tls, around_.clock, [this](const IntroduceRequest& request) {
-    lookout_.NoteCaller(request);
+    prober_.NoteCaller(request);
     const std::lock_guard lock(mutex_);
     return answers_.To(request);
   });
 }
 
 Answers LocalHost::Look(const Facts& facts, bool for_leader) {
-  return lookout_.Look(facts, for_leader);
+  return prober_.Look(facts, for_leader);
 }
 
 Answers LocalHost::Introduce(const std::map<std::string, IntroduceRequest>& requests) {
-  // A leader would bind the directory.
-  return config_.dry_run ? Answers() : lookout_.Introduce(requests);
+  // A dry run sends no request to join, because the leader would register this directory.
+  return config_.dry_run ? Answers() : prober_.Introduce(requests);
 }
 
 absl::StatusOr<Staged> LocalHost::Stage(const Identity& identity, const RestorePlan& plan) {
@@ -187,7 +190,8 @@ absl::Status LocalHost::Record(const Decision& decision) {
   RETURN_IF_ERROR(Lock());
   if (promises_ == nullptr) {
     auto opened = OpenPromises(&files_, *directory_);
-    // The inspection has found no member in them. A restore needs a place for its consent.
+    // The damaged promises name no member, so they can go aside. A restore must record its consent
+    // here.
     if (absl::IsDataLoss(opened.status())) {
       RETURN_IF_ERROR(directory_->SetAside({"meta", "meta-copy"}, directory_->NextSetAside()));
       opened = OpenPromises(&files_, *directory_);

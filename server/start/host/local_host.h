@@ -20,12 +20,13 @@
 #include "server/archive/objects/object_store.h"
 #include "server/backups/copies.h"
 #include "server/disk/data_dir.h"
-#include "server/start/host/lookout.h"
+#include "server/start/host/peer_prober.h"
 #include "server/start/starter.h"
 #include "store/log/promises.h"
 
 namespace server::start {
 
+// What a start needs from the process around it.
 struct Surroundings {
   const Config& config;
   const TlsContexts& tls;
@@ -43,7 +44,7 @@ class LocalHost final : public Host {
  public:
   // `around` must outlive this object.
   explicit LocalHost(const Surroundings* around)
-      : around_(*around), config_(around->config), lookout_(around->tls, around->clock) {}
+      : around_(*around), config_(around->config), prober_(around->tls, around->clock) {}
   ~LocalHost() override;
 
   absl::StatusOr<Directory> Inspect() override;
@@ -62,7 +63,7 @@ class LocalHost final : public Host {
   absl::Status Record(const Decision& decision) override;
   absl::Status Change(const Decision& decision, const Directory& directory) override;
 
-  // Those that ReadContents has found. Null before, and if the data cannot be read.
+  // The users that ReadContents has found. Null before that call, and if the data cannot be read.
   const std::shared_ptr<const store::AuthView>& users() const { return users_; }
   // See TakeOverDirectory.
   std::shared_ptr<void> etcd_lock() const { return etcd_lock_; }
@@ -71,7 +72,7 @@ class LocalHost final : public Host {
   bool is_read_only() const { return config_.dry_run && !around_.is_copy; }
   absl::Status Lock();
   absl::Status Swap(const Decision& decision);
-  // An empty directory, which is deleted with the last copy of the result.
+  // The path of an empty directory, which is deleted with the last copy of the pointer.
   absl::StatusOr<std::shared_ptr<const std::string>> Scratch();
 
   const Surroundings& around_;
@@ -83,7 +84,7 @@ class LocalHost final : public Host {
   std::shared_ptr<void> etcd_lock_;
   std::optional<int64_t> highest_revision_;
   std::shared_ptr<const store::AuthView> users_;
-  Lookout lookout_;
+  PeerProber prober_;
   std::mutex mutex_;
   EarlyAnswers answers_;  // guarded by mutex_
   std::unique_ptr<WaitingPort> port_;

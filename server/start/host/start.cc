@@ -21,9 +21,9 @@ constexpr base::Duration kWaitLinePause = std::chrono::seconds(10);
 
 }  // namespace
 
-void LogSpentFlags(const Facts& facts) {
+void LogIgnoredFlags(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
-  LOG_IF(WARNING, !id.empty() && !HasRestoreOrder(facts))
+  LOG_IF(WARNING, !id.empty() && !HasPendingRestore(facts))
       << "restore already done id=" << id << " help=\"another restore needs a new --restore-id\"";
   LOG_IF(WARNING, facts.flags.force_new_cluster && facts.directory.identity.forced_new_cluster())
       << "flag ignored flag=--force-new-cluster cause=\"the last start had it too\" help=\"to "
@@ -57,7 +57,7 @@ absl::StatusOr<Started> RunStart(const Surroundings& around, const Observe& obse
   base::TimePoint line_due;
   for (bool is_first = true;; is_first = false) {
     ASSIGN_OR_RETURN(const Decision decision, starter.Next());
-    if (is_first) LogSpentFlags(starter.facts());
+    if (is_first) LogIgnoredFlags(starter.facts());
     const Action action = decision.action;
     observe(decision, starter.facts(), starter.facts().contents ? host.users() : nullptr);
     if (action == Action::kRefuse) return ErrorOf(decision);

@@ -36,7 +36,7 @@ absl::StatusOr<Started> RunStart(const Surroundings& around, const Observe& obse
 // Adds the advice to an error of Storage::Open. `facts` are those of the start.
 absl::Status WithAdvice(const Surroundings& around, Facts facts, const absl::Status& opened);
 
-void LogSpentFlags(const Facts& facts);
+void LogIgnoredFlags(const Facts& facts);
 absl::Status ErrorOf(const Decision& refusal);
 std::string LogLineOf(const Decision& decision);
 

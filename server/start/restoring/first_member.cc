@@ -17,7 +17,8 @@
 namespace server {
 namespace {
 
-// Empty without an archive. One that is out of reach must not prevent a restore from elsewhere.
+// The archive's last link, or an empty one. An archive that is out of reach must not prevent a
+// restore from another source.
 archive::Link HeadOfArchive(archive::ObjectStore* store) {
   if (store == nullptr) return {};
   const absl::StatusOr<archive::Survey> survey = archive::ListArchive(store);
@@ -28,8 +29,8 @@ archive::Link HeadOfArchive(archive::ObjectStore* store) {
   return {};
 }
 
-// Standbys drop their data for a new timeline. That must not be an empty store, or the data of a
-// site that another one has replaced.
+// True if the restored cluster continues the archive by itself. Standbys then drop their data, so
+// this must not be an empty store, or the data of a site that another site has replaced.
 bool Inherits(const Config& config, const start::RestorePlan& plan, const archive::Link& head) {
   const std::string& from = config.restore.from;
   if (from == "archive" || from == config.archive.url) return true;

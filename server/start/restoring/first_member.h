@@ -19,7 +19,7 @@ namespace server {
 
 struct RestoreContext {
   const Config& config;
-  // That of --archive-url, or null.
+  // The store of --archive-url, or null.
   archive::ObjectStore* archive;
   std::function<bool()> stop_asked;
 };

@@ -75,15 +75,16 @@ RestoreSource EmptySource() {
           }};
 }
 
-// The rank is Raft's: the highest term, and then the highest index, has all that the others have
-// acknowledged. Each restore begins with term 1 again.
+// The rank by which members compare their data. As in Raft, the log with the highest term and then
+// the highest index has all acknowledged entries. The number of restores comes first, because each
+// restore begins with term 1 again.
 std::vector<uint64_t> RankOf(const store::KvMachine& machine, uint64_t restores) {
   return {restores, machine.applied().term.value(), machine.applied().index.value(),
           static_cast<uint64_t>(machine.revision())};
 }
 
-// The highest number at each place, among the folders with a number. Other folders are those of
-// restores and removals, so their data has been replaced on purpose.
+// For each part of the rank, the highest value among the folders set-aside-NUMBER. Other set-aside
+// folders come from restores and removals, which have replaced their data on purpose.
 std::vector<uint64_t> RankAside(const std::string& data_dir, const std::string& work) {
   std::vector<uint64_t> highest(4);
   for (const std::string& name : NamesIn(data_dir)) {
@@ -156,7 +157,8 @@ absl::StatusOr<SnapshotStatus> ReadBackup(const Config& config, const std::strin
   return found;
 }
 
-// A copy of a directory, or one that has gone back, writes newer backups with older data.
+// True if the newer backup has a lower revision by accident. A copied or rolled-back directory
+// writes such backups.
 bool LacksWritesOf(const SnapshotStatus& newest, const SnapshotStatus& other) {
   const store::Ancestry& ancestry = newest.ancestry;
   const bool went_back_on_purpose =

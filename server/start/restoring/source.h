@@ -24,13 +24,15 @@ struct RestoreSource {
   // See datum.peer.RestoreOffer.
   std::vector<uint64_t> rank;
   std::string text;
-  // Makes the data directory of the options. It works once. Empty without a rank.
+  // Restores into the data directory that the options name. It may be called once. Null if `rank`
+  // is empty, which means that this member lacks the source.
   std::function<absl::Status(RestoreOptions)> restore;
-  // Of a scheduled backup.
+  // Only set if the source is a scheduled backup.
   store::Ancestry ancestry;
-  // Of a data directory.
+  // Only set if the source is a data directory.
   UrlsByName members;
-  // Of a data directory whose data is etcd's, or was set aside after damage or a wipe.
+  // The rank of other data in that directory: etcd's data, or data that was set aside after damage
+  // or a wipe.
   std::vector<uint64_t> rank_aside;
 };
 
@@ -49,8 +51,8 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
 int64_t HighestKnownRevision(const Config& config, const BackupTraces& traces,
                              const std::string& work);
 
-// True if a running member has the files that another one lacks. It writes nothing, so it cannot
-// look into a directory or an encrypted backup.
+// True if this running member has the source that another member lacks. It writes no temporary
+// file, so a directory or an encrypted backup counts unread.
 bool HasSourceFiles(Config config, const datum::peer::SourceFiles& wanted);
 
 }  // namespace server

@@ -28,8 +28,8 @@ namespace {
 
 constexpr base::Duration kTracesPatience = std::chrono::seconds(10);
 
-// "=ID=REVISION" follows. Hidden, because scripts take the newest file of the directory for a
-// backup.
+// The beginning of the name of a file that records a restore. "=ID=REVISION" follows. The file is
+// hidden, because scripts take the newest file of the directory for a backup.
 std::string RestoreMark(const Config& config) {
   return absl::StrCat(".", config.name, ".restored");
 }

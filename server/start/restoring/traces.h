@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// traces.h: what a cluster leaves outside of its data directories: in --backup-dir, and in its
-// archive. A member without data learns from them that it must not begin anew.
+// traces.h: what a cluster leaves outside its data directories: in --backup-dir, and in its
+// archive. These traces keep a member without data from founding an empty cluster, or from
+// repeating a restore.
 //
 // Threads: any. A disk that hangs costs a few seconds.
 
@@ -22,9 +23,9 @@ namespace server {
 struct BackupTraces {
   // The paths of this member's backups from any data directory, by their time in Unix seconds.
   std::multimap<int64_t, std::string> backups;
-  // The same for each data directory, in the order in which it has written them.
+  // The times and paths by the directory that has written them, and then by their number.
   std::map<std::string, std::map<uint64_t, std::pair<int64_t, std::string>>> in_order;
-  // The last backup of each of these directories, and those with a second name.
+  // The last backup of each of these directories, and each backup that a link keeps from deletion.
   std::vector<std::string> last_of_each;
   // The restore of --restore-id was done before.
   bool has_restored = false;
@@ -32,15 +33,15 @@ struct BackupTraces {
   int64_t restored_revision = 0;
 };
 
-// A missing directory has none. Errors: those of the disk.
+// A missing --backup-dir has no traces. Errors: those of the disk.
 absl::StatusOr<BackupTraces> ReadBackupTraces(const Config& config);
 
 start::Traces TracesInBackups(const Config& config);
 // `archive` may be null.
 start::Traces TracesInArchive(const Config& config, archive::ObjectStore* archive);
 
-// Both leave the names of restores: in the archive, which may be null, and in --backup-dir. A
-// failure is only logged.
+// Both record restore ids: in the archive, which may be null, and in --backup-dir. A failure is
+// only logged.
 void NoteRestore(const std::string& id, archive::ObjectStore* archive);
 void NoteRestores(const Config& config, const std::vector<std::string>& ids, int64_t revision);
 

@@ -119,7 +119,7 @@ class Replay {
   }
 
   absl::Status ApplyBatch() {
-    // A refusal was the response to the client, in etcd too.
+    // Refused commands are no error here. etcd has refused them too, and told the client.
     machine_.Apply(batch_, &results_);
     if (machine_.lost()) return absl::DataLossError("the new state is damaged; check the disk");
     machine_.SettleIfDue();
@@ -135,18 +135,18 @@ class Replay {
   store::KvMachine& machine_;
   const Proceed& proceed_;
   store::AuthView auth_;
-  // That of the last entry in batch_, or of the state.
+  // The position of the last entry in batch_, or of the state.
   raft::LogPosition last_;
   const uint64_t first_ = last_.index.value();
   base::ProgressLog log_{"takeover converts part=log"};
   std::vector<raft::ApplyItem> batch_;
   size_t batch_bytes_ = 0;
-  // Those of the last batch.
+  // The results of the last batch.
   std::vector<raft::ApplyResult> results_;
 };
 
-// No command of Datum makes a role with one range twice. So the roles are stored as if etcd's
-// database had had them.
+// etcd can give a role the same range twice, and no command of Datum does. So the roles are written
+// directly into the state.
 void StoreRoles(const store::AuthView& auth, store::Engine* engine) {
   for (const auto& [name, role] : auth.roles) {
     const std::string key = std::string(store::kAuthRolePrefix) + name;

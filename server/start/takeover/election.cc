@@ -70,8 +70,8 @@ class Election {
   }
 
  private:
-  // Restored members have equal logs, whatever file each was restored from. A member that has voted
-  // has compared already, and the winner may need it.
+  // Restored members have equal logs, whatever backup each came from, so the hashes of the backups
+  // are compared. A member that has voted has compared them already, and the winner may need it.
   bool BeganWithOtherData(const Standing& other) const {
     return own_.vote().candidate() == 0 && own_.first_state() != 0 && other.first_state() != 0 &&
            own_.first_state() != other.first_state();

@@ -24,7 +24,7 @@ struct ElectionView {
   std::vector<Standing> others;
   // This member has converted its data.
   bool has_state = false;
-  // False once the voters that have not answered have had their time.
+  // False once the time for silent voters to answer has passed.
   bool waits_for_all = true;
 };
 

@@ -84,7 +84,7 @@ absl::StatusOr<std::optional<Request>> TranslateEtcdCommand(const std::string& c
   if (!HasEffect(request) || IsRefused(request, context)) return std::nullopt;
   // etcd keeps the fields that a newer client has sent, and ignores them.
   request.DiscardUnknownFields();
-  // IsRefused has judged it, and Datum would take it for the age of a token.
+  // IsRefused has already checked this field, and Datum would take it for the age of a token.
   request.mutable_header()->clear_auth_revision();
   // Datum's roles may allow less than etcd's, so it must not judge the write again.
   request.set_by_server(WritesKeys(request));

@@ -125,7 +125,7 @@ absl::StatusOr<EtcdData> EtcdData::Open(const EtcdPaths& paths) {
     return absl::FailedPreconditionError("member " + base::Hex(data.log.member_id()) +
                                          " has been permanently removed from the cluster");
   }
-  // The first leader of a cluster has term 2.
+  // The first leader of a cluster has term 2, so this member was restored and has never run.
   if (data.log.last().term <= 1) {
     ASSIGN_OR_RETURN(data.backup_hash, HashData(*data.database));
   }

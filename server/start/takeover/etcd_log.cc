@@ -102,8 +102,9 @@ absl::StatusOr<std::string> ReadEtcdFile(const std::string& path) {
 absl::StatusOr<EtcdLog> EtcdLog::Open(const std::string& directory) {
   EtcdLog log;
   RETURN_IF_ERROR(log.ListFiles(directory));
-  RETURN_IF_ERROR(log.ForEachRecord(0, [&](Place place, const Record& record) {
-    return log.Take(place, record) ? absl::OkStatus() : log.Damaged(place, "an invalid record");
+  RETURN_IF_ERROR(log.ForEachRecord(0, [&](Location location, const Record& record) {
+    return log.Take(location, record) ? absl::OkStatus()
+                                      : log.Damaged(location, "an invalid record");
   }));
   if (log.member_id() == 0) return log.Damaged({}, "it names no member");
   // The hard state is written after a snapshot from the leader. Only then the snapshot counts.
@@ -139,7 +140,7 @@ absl::Status EtcdLog::ListFiles(const std::string& directory) {
 }
 
 absl::Status EtcdLog::ForEachRecord(
-    size_t first_file, absl::FunctionRef<absl::Status(Place, const Record&)> visit) const {
+    size_t first_file, absl::FunctionRef<absl::Status(Location, const Record&)> visit) const {
   std::optional<uint32_t> crc;
   Record record;
   for (size_t number = first_file; number < files_.size(); ++number) {
@@ -162,7 +163,7 @@ absl::Status EtcdLog::ForEachRecord(
   return absl::OkStatus();
 }
 
-bool EtcdLog::Take(Place place, const Record& record) {
+bool EtcdLog::Take(Location location, const Record& record) {
   switch (record.type()) {
     case Record::CHECKSUM:
       return true;
@@ -184,7 +185,7 @@ bool EtcdLog::Take(Place place, const Record& record) {
         while (!replacements_.empty() && replacements_.back().index >= entry.index()) {
           replacements_.pop_back();
         }
-        replacements_.push_back({place, entry.index()});
+        replacements_.push_back({location, entry.index()});
       }
       last_ = {entry.term(), entry.index()};
       return true;
@@ -202,24 +203,24 @@ absl::Status EtcdLog::ForEachAfter(uint64_t index,
   uint64_t next = index + 1;
   const auto missing = [&] { return absl::StrCat("entry ", next, " is missing"); };
   Entry entry;
-  RETURN_IF_ERROR(ForEachRecord(first_file, [&](Place place, const Record& record) {
+  RETURN_IF_ERROR(ForEachRecord(first_file, [&](Location location, const Record& record) {
     if (record.type() != Record::ENTRY) return absl::OkStatus();
-    if (!entry.ParseFromString(record.data())) return Damaged(place, "an invalid record");
-    // Places and indexes both ascend, so the next replacement reaches furthest back.
-    const auto by = std::ranges::upper_bound(replacements_, place, {}, &Replacement::place);
+    if (!entry.ParseFromString(record.data())) return Damaged(location, "an invalid record");
+    // Replacements are sorted by location and by index, so the next one replaces the most entries.
+    const auto by = std::ranges::upper_bound(replacements_, location, {}, &Replacement::location);
     if (entry.index() <= index || (by != replacements_.end() && by->index <= entry.index())) {
       return absl::OkStatus();
     }
-    if (entry.index() != next) return Damaged(place, missing());
+    if (entry.index() != next) return Damaged(location, missing());
     ++next;
     return visit(entry);
   }));
   return next > last_.index ? absl::OkStatus() : Damaged({first_file, 0}, missing());
 }
 
-absl::Status EtcdLog::Damaged(Place place, const std::string& why) const {
-  return absl::DataLossError(absl::StrCat("etcd's log is damaged: ", files_[place.first].path,
-                                          ", offset ", place.second, ": ", why));
+absl::Status EtcdLog::Damaged(Location location, const std::string& why) const {
+  return absl::DataLossError(absl::StrCat("etcd's log is damaged: ", files_[location.first].path,
+                                          ", offset ", location.second, ": ", why));
 }
 
 }  // namespace server

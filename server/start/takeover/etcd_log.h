@@ -37,7 +37,7 @@ class EtcdLog {
   uint64_t cluster_id() const { return owner_.cluster_id(); }
   uint64_t member_id() const { return owner_.member_id(); }
   const datum::etcd_log::HardState& hard_state() const { return hard_state_; }
-  // That of the last entry, or of the newest snapshot if no entry follows it.
+  // The position of the last entry, or of the newest snapshot if no entry follows it.
   EtcdPosition last() const { return last_; }
   // The snapshots at committed entries, the newest first. The last may be at index 0.
   const std::vector<EtcdPosition>& snapshots() const { return snapshots_; }
@@ -51,26 +51,26 @@ class EtcdLog {
       uint64_t index, absl::FunctionRef<absl::Status(const datum::etcd_log::Entry&)> visit) const;
 
  private:
-  // The place of a record: the number of its file in files_, and its offset.
-  using Place = std::pair<size_t, size_t>;
+  // Where a record is: the number of its file in files_, and its offset.
+  using Location = std::pair<size_t, size_t>;
   struct File {
     std::string path;
     // No earlier file has an entry from this index on that still counts.
     uint64_t first_index = 0;
   };
-  // The entry at `place` has replaced all earlier ones from `index` on.
+  // The entry at `location` has replaced all earlier ones from `index` on.
   struct Replacement {
-    Place place;
+    Location location;
     uint64_t index = 0;
   };
 
   absl::Status ListFiles(const std::string& directory);
   absl::Status ForEachRecord(
       size_t first_file,
-      absl::FunctionRef<absl::Status(Place, const datum::etcd_log::Record&)> visit) const;
+      absl::FunctionRef<absl::Status(Location, const datum::etcd_log::Record&)> visit) const;
   // False if the record is invalid.
-  bool Take(Place place, const datum::etcd_log::Record& record);
-  absl::Status Damaged(Place place, const std::string& why) const;
+  bool Take(Location location, const datum::etcd_log::Record& record);
+  absl::Status Damaged(Location location, const std::string& why) const;
 
   std::vector<File> files_;
   datum::etcd_log::Owner owner_;

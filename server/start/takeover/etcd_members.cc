@@ -192,7 +192,8 @@ class MemberApplier {
       if (!adds || Field(json, "isPromote") == true || UsesTakenUrl(id, wanted)) return;
       if (!wanted.is_learner() || HadRoomForLearner(id, index)) AddMember(id, json, json, &now_);
     } else if (change.type() == MemberChange::REMOVE) {
-      // If this log wins, this member must bring it to the others. So it stays a member.
+      // An uncommitted removal of this member is ignored. If its log wins, it must stay to send the
+      // state to the others.
       if (id == sources_.log.member_id() && index > commit_) return;
       now_.members.erase(id);
       now_.removed.insert(id);
@@ -211,8 +212,8 @@ class MemberApplier {
     });
   }
 
-  // The limit of learners is a flag of etcd, and at least 1. The database shows what etcd decided.
-  // Without it, a learner too many does less harm than a missing one.
+  // Guesses whether etcd accepted a new learner, because its limit was a flag. The database shows
+  // that for applied entries. For later ones, a learner too many does less harm than a missing one.
   bool HadRoomForLearner(uint64_t id, uint64_t index) const {
     return VotersOf(now_).size() == now_.members.size() || index > sources_.applied ||
            of_database_.members.contains(id) || of_database_.removed.contains(id);

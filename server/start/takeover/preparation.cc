@@ -23,7 +23,7 @@ namespace {
 
 using Kind = MemberFolder::Kind;
 
-// No member has served from these files.
+// Sets aside the files of an interrupted takeover. No member has served from them.
 absl::Status RemoveUnfinished(const DataDir& directory) {
   const std::vector<std::string> names = OwnData(directory.path());
   return names.empty() ? absl::OkStatus() : directory.SetAside(names, directory.NextSetAside());
@@ -62,7 +62,7 @@ absl::StatusOr<std::shared_ptr<void>> TakeOverFolder(const TakeoverContext& cont
   EtcdPaths paths{continues ? folder.kept_database() : folder.database(), folder.snapshots()};
   ASSIGN_OR_RETURN(paths.log, LogDirectory(config, folder));
   ASSIGN_OR_RETURN(std::shared_ptr<void> lock, LockEtcdDatabase(paths.database));
-  // First, so that a useless member/ displaces nothing.
+  // etcd's data is read first, so that an unusable member/ does not displace Datum's data.
   ASSIGN_OR_RETURN(EtcdData etcd, EtcdData::Open(paths));
   if (!continues && !folder.mark.empty()) {
     RETURN_IF_ERROR(SwapForNothing(config.data_dir, folder.mark, "member/ has data of etcd"));

@@ -21,8 +21,8 @@ namespace server {
 // --data-dir. Without that flag it is NAME.datum, or etcd's NAME.etcd if only that is in use.
 std::string ChooseDataDirectory(const Config& config);
 
-// The result keeps an etcd waiting that has opened its database during the takeover. It should live
-// as long as the member.
+// Runs the takeover. The result is a lock on etcd's database, which keeps an etcd from starting on
+// it. It should live as long as the member.
 absl::StatusOr<std::shared_ptr<void>> TakeOverDirectory(const TakeoverContext& context,
                                                         const MemberFolder& folder);
 

@@ -42,12 +42,12 @@ class Standings {
                                                          const datum::takeover::Standing& own,
                                                          const EtcdMembers& members);
 
-  // Others may act on it at once, so its vote must be durable.
+  // Shows `own` to the other members. They may act on it at once, so its vote must be durable.
   void Publish(const datum::takeover::Standing& own);
   // The answers by address. Returns within a few seconds.
   std::map<std::string, absl::StatusOr<datum::takeover::Standing>> Ask();
-  // Calls the others as a member does. A restore there then learns of this data, and of its
-  // revision.
+  // Calls the other members as a starting member does. A restore that waits there then learns of
+  // this data and its revision.
   void Announce(const Config& config, int64_t revision);
 
  private:

@@ -186,13 +186,14 @@ class Takeover {
     return absl::StrJoin(lines, "; ");
   }
 
-  // The others may have lost their disks.
+  // True if no majority takes part after a second. The others may have lost their disks, and wait
+  // for a restore.
   bool IsStranded() const {
     return 2 * (view_.others.size() + 1) <= etcd_.members.members.size() &&
            context_.clock->Now() >= began_ + std::chrono::seconds(1);
   }
 
-  // The revision costs a scan, so members that all take over do not read it.
+  // Reading the revision needs a scan, so that is left out while all members take over together.
   void Announce() {
     if (revision_ == 0)
       revision_ = std::max<int64_t>(

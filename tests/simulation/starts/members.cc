@@ -12,10 +12,10 @@
 #include "server/members/auto_members.h"
 #include "server/members/introduction.h"
 #include "server/start/agreement.h"
+#include "server/start/cluster_views.h"
 #include "server/start/member_advice.h"
 #include "server/start/member_rules.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 #include "tests/simulation/starts/checks.h"
 #include "tests/simulation/starts/sim_host.h"
 
@@ -103,7 +103,7 @@ Ancestry AppliedIn(const Machine& machine) {
   return store::AncestryIn(machine.disk.data.identity.cluster_id(), machine.log()->ancestry);
 }
 
-// HistoryWatch::CurrentFacts.
+// RivalWatch::CurrentFacts.
 const Facts& CurrentFacts(Machine* machine) {
   Facts& facts = *machine->running;
   const Log& log = machine->log();
@@ -222,7 +222,7 @@ void Lead(World* world, Machine* leader) {
   }
 }
 
-// HistoryWatch::Tend.
+// RivalWatch::Tend.
 void Tend(World* world, Machine* machine) {
   if (machine->leader == nullptr || std::exchange(machine->noted, machine->log()) == machine->log())
     return;
@@ -257,7 +257,7 @@ void Tend(World* world, Machine* machine) {
     machine->marks.insert(next.restore_ids().begin(), next.restore_ids().end());
 }
 
-// HistoryWatch::Look.
+// RivalWatch::Look.
 void Watch(World* world, Machine* machine) {
   Facts& facts = *machine->running;
   const Answers& answers = facts.answers.emplace(machine->host->Look(CurrentFacts(machine), false));
@@ -272,7 +272,7 @@ void Watch(World* world, Machine* machine) {
   const std::optional<Decision> decision = Reconsider(facts);
   if (!decision) {
     const Card self = CardOf(facts);
-    const Moves moves = MovesIn(self, Sides(self, answers).own);
+    const Moves moves = MovesIn(self, ClusterViews(self, answers).own);
     const bool has_asked_all = machine->leader == nullptr || !machine->moves.empty();
     if (has_asked_all && std::exchange(machine->moves, moves) != moves) {
       world->Note("follow moves", machine, absl::StrCat(moves.size()));
@@ -288,7 +288,7 @@ void Watch(World* world, Machine* machine) {
     return;
   }
   world->Note("stop serving", machine, decision->why);
-  // HistoryWatch::Join.
+  // RivalWatch::Join.
   machine->disk.data.notes =
       decision->action == Action::kRecord ? decision->notes : facts.directory.notes;
   End(world, machine);

@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "server/start/cluster_views.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 #include "tests/simulation/starts/checks.h"
 #include "tests/simulation/starts/members.h"
 
@@ -136,7 +136,7 @@ absl::StatusOr<IntroduceResponse> SimHost::Call(Machine* other,
   return absl::UnavailableError("down");
 }
 
-// HistoryWatch::Look.
+// RivalWatch::Look.
 bool SimHost::IsLeftOut(const Machine& other) const {
   return machine_.leader != nullptr && other.leader == machine_.leader && machine_.moves.empty();
 }

@@ -32,7 +32,7 @@ Card CardWithList(uint64_t id, const std::string& hosts) {
 Moves MovesOfFirstMember(const std::vector<Card>& others) {
   const Card self = CardWithList(1, "abc");
   std::vector<IntroduceResponse> answers(others.size());
-  Side own = {.card = &self};
+  ClusterView own = {.card = &self};
   for (size_t i = 0; i < others.size(); ++i) {
     *answers[i].mutable_card() = others[i];
     own.answers.push_back(&answers[i]);

@@ -8,8 +8,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/start/cards.h"
+#include "server/start/cluster_views.h"
 #include "server/start/rules.h"
-#include "server/start/sides.h"
 
 namespace server::start {
 namespace {
@@ -261,9 +261,9 @@ TEST_F(RulesTest, AMemberIsExpectedOnceItHasJoinedAlsoWithoutAName) {
   auto* const added = card.mutable_roster()->add_members();
   added->set_id(0xb);
   added->add_peer_urls("http://b:1");
-  EXPECT_FALSE(Claims(card, PlaceOf("b", {"http://b:1"})));
+  EXPECT_FALSE(HasMemberAt(card, PlaceOf("b", {"http://b:1"})));
   added->set_data_dir_uuid("uuid");
-  EXPECT_TRUE(Claims(card, PlaceOf("b", {"http://b:1"})));
+  EXPECT_TRUE(HasMemberAt(card, PlaceOf("b", {"http://b:1"})));
 }
 
 TEST_F(RulesTest, AMemberThatWasLeftAloneGoesOnAskingItsList) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/parts/history_watch.h"
+#include "server/parts/rival_watch.h"
 
 #include <algorithm>
 #include <chrono>
@@ -20,6 +20,7 @@
 #include "server/replica/errors.h"
 #include "server/start/agreement.h"
 #include "server/start/cards.h"
+#include "server/start/cluster_views.h"
 #include "server/start/host/inspection.h"
 #include "server/start/host/start.h"
 #include "server/start/member_advice.h"
@@ -29,7 +30,6 @@
 #include "server/start/restoring/source.h"
 #include "server/start/restoring/traces.h"
 #include "server/start/roster.h"
-#include "server/start/sides.h"
 #include "store/format/read_record.h"
 #include "store/format/state_format.h"
 
@@ -39,12 +39,13 @@ namespace {
 constexpr char kGrowthTask[] = "most members have not joined the restored cluster yet";
 constexpr char kLogTask[] = "the log of this member was deleted";
 constexpr char kNamingTask[] = "the history has no id yet";
-// A member that has lost its directory listens only briefly before it founds a cluster.
+// Short, because a member that has lost its directory listens only briefly before it founds a
+// cluster.
 constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
 constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
 constexpr base::Duration kDeletionTime = std::chrono::seconds(1);
 constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
-// An election or a restart takes less.
+// A missing leader is reported only after this time. An election or a restart takes less.
 constexpr base::Duration kAdvicePatience = std::chrono::seconds(2);
 constexpr base::Duration kAdviceLinePause = std::chrono::seconds(10);
 constexpr size_t kInspectionsMax = 16;
@@ -59,10 +60,10 @@ std::map<uint64_t, PeerPlace> AddressesIn(const start::Roster& roster) {
 
 }  // namespace
 
-HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
+RivalWatch::RivalWatch(Parts parts, start::Notes notes)
     : parts_(std::move(parts)),
       member_(*parts_.member),
-      lookout_(member_.tls, &member_.clock),
+      prober_(member_.tls, &member_.clock),
       facts_(&member_.config, base::EntropySeed()) {
   if (member_.config.IsStandby()) return;
   facts_.directory.identity = member_.storage->identity();
@@ -77,27 +78,27 @@ HistoryWatch::HistoryWatch(Parts parts, start::Notes notes)
   SaveNotes();
   FollowMoves(CurrentFacts());
   member_.introductions.set_hooks({[this] { return start::CardOf(CurrentFacts()); },
-                                   std::bind_front(&start::Lookout::NoteCaller, &lookout_)});
+                                   std::bind_front(&start::PeerProber::NoteCaller, &prober_)});
   if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
   awaits_voters_ = start::AwaitsVoters(facts_);
   if (awaits_voters_) member_.start_tasks.Begin(kGrowthTask);
   UpdateGate();
 }
 
-void HistoryWatch::UpdateGate() const {
+void RivalWatch::UpdateGate() const {
   parts_.gate->RefuseWrites(awaits_voters_ ? kGrowthTask : lacks_log_ ? kLogTask : nullptr);
 }
 
-void HistoryWatch::Start() {
+void RivalWatch::Start() {
   if (member_.config.IsStandby()) return;
   looks_.Repeat("looks", [this] { return Look(); });
   tending_.Repeat("history", [this] { return Tend(); });
 }
 
-void HistoryWatch::Stop() {
+void RivalWatch::Stop() {
   looks_.Stop();
   tending_.Stop();
-  lookout_.Cancel();
+  prober_.Cancel();
   {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;
@@ -105,7 +106,7 @@ void HistoryWatch::Stop() {
   EndInspections(ErrorStatus(WireError::kStopped), SIZE_MAX);
 }
 
-void HistoryWatch::Inspect(rpc::UnaryDone done) {
+void RivalWatch::Inspect(rpc::UnaryDone done) {
   if (member_.config.IsStandby())
     return done(absl::FailedPreconditionError("datum: a standby has no members"), "");
   std::unique_lock lock(mutex_);
@@ -116,7 +117,7 @@ void HistoryWatch::Inspect(rpc::UnaryDone done) {
   done(ErrorStatus(error), "");
 }
 
-void HistoryWatch::EndInspections(const absl::StatusOr<std::string>& answer, size_t count) {
+void RivalWatch::EndInspections(const absl::StatusOr<std::string>& answer, size_t count) {
   std::unique_lock lock(mutex_);
   const auto end =
       inspections_.begin() + static_cast<ptrdiff_t>(std::min(count, inspections_.size()));
@@ -126,14 +127,14 @@ void HistoryWatch::EndInspections(const absl::StatusOr<std::string>& answer, siz
   for (const rpc::UnaryDone& done : ended) done(answer.status(), answer.value_or(""));
 }
 
-void HistoryWatch::Join() {
+void RivalWatch::Join() {
   looks_.Join();
   tending_.Join();
   if (!member_.config.IsStandby()) SaveNotes();
 }
 
-start::Facts HistoryWatch::CurrentFacts() const {
-  // Before the members, so that no entry falls between the roster and the unnoted entries.
+start::Facts RivalWatch::CurrentFacts() const {
+  // Read before the membership, so that no entry falls between the roster and the unnoted entries.
   const uint64_t applied = member_.state.applied_index().value();
   const raft::NodeStatus node = member_.replica.status();
   const bool is_current =
@@ -152,7 +153,8 @@ start::Facts HistoryWatch::CurrentFacts() const {
     facts.contents->set_has_authentication(member_.state.auth_enabled());
   }
   facts.directory.trail = member_.trail.Get();
-  // After a crash, the log may have more revisions than the trail, but only one in each entry.
+  // After a crash, the log may have revisions beyond the trail. Each unapplied entry adds one at
+  // most.
   const uint64_t unapplied = std::max(node.last_index.value(), applied) - applied;
   facts.directory.trail.set_revision(
       std::max(facts.directory.trail.revision(),
@@ -162,17 +164,18 @@ start::Facts HistoryWatch::CurrentFacts() const {
   return facts;
 }
 
-std::optional<base::Duration> HistoryWatch::Look() {
+std::optional<base::Duration> RivalWatch::Look() {
   std::unique_lock lock(mutex_);
   const size_t inspections = inspections_.size();
   lock.unlock();
-  // Without a leader, the connected members count for the quorum.
+  // Connected members are not asked while all is well. Without a leader, their answers count for
+  // the quorum.
   std::vector<std::string> connected;
   if (member_.replica.status().leader != raft::kNobody && inspections == 0 && !has_moves_ &&
       !advice_since_) {
     const Membership membership = member_.state.membership();
     for (const auto& [id, member] : membership.members) {
-      // A copy of a member that is alone harms nobody.
+      // The member of a cluster of one does not ask its own URL, because a copy of it harms nobody.
       if (membership.members.size() == 1 ||
           (member_.peers.IncomingUuid(id).has_value() && !member_.peers.IsAtFormerUrl(id)))
         connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
@@ -180,16 +183,17 @@ std::optional<base::Duration> HistoryWatch::Look() {
   }
   std::optional<start::Facts> facts;
   const auto reconsider = [&](const std::vector<std::string>& left_out) {
-    const start::Answers answers = lookout_.Look(CurrentFacts(), /*for_leader=*/false, left_out);
+    const start::Answers answers = prober_.Look(CurrentFacts(), /*for_leader=*/false, left_out);
     facts.emplace(CurrentFacts()).answers = answers;
     NoteAnswers(*facts, answers);
     return start::Reconsider(*facts);
   };
   std::optional<start::Decision> decision = reconsider(connected);
-  // The connected members can show that a rival has no quorum. And a look at a member that was
-  // paused takes so long that the other answers are outdated.
+  // Asks all members again before acting. The connected ones can show that the rival has no quorum,
+  // and a paused member may have made the first answers outdated.
   if (decision) decision = reconsider({});
-  // It has no quorum, so it takes no writes. A start asks other members, and might open again.
+  // This member has no quorum and takes no writes, so it need not restart. A restart might only
+  // open the directory again.
   const bool is_beside_rival =
       decision && decision->action == start::Action::kWait && decision->notes.has_rival();
   if (is_beside_rival) hears_rival_ = true;
@@ -205,7 +209,8 @@ std::optional<base::Duration> HistoryWatch::Look() {
         inspections);
     return kWatchPause;
   }
-  // The members that it knows may all be gone, and then none refuses it.
+  // Ends this member as removed. Its former peers may all be gone, and then no peer would refuse
+  // it.
   if (decision->was_removed) {
     member_.keeper.OnRefused(kRemovedText);
     return std::nullopt;
@@ -221,15 +226,15 @@ std::optional<base::Duration> HistoryWatch::Look() {
   return std::nullopt;
 }
 
-void HistoryWatch::FollowMoves(const start::Facts& facts) {
+void RivalWatch::FollowMoves(const start::Facts& facts) {
   const start::Card self = start::CardOf(facts);
   const start::Answers answers = facts.answers.value_or(start::Answers());
-  start::Moves moves = start::MovesIn(self, start::Sides(self, answers).own);
+  start::Moves moves = start::MovesIn(self, start::ClusterViews(self, answers).own);
   has_moves_ = !moves.empty();
   if (member_.book.SetMoves(std::move(moves))) member_.keeper.OnNews();
 }
 
-start::Advice HistoryWatch::Advise(const std::optional<start::Decision>& decision) {
+start::Advice RivalWatch::Advise(const std::optional<start::Decision>& decision) {
   const base::TimePoint now = member_.clock.Now();
   advice_since_ = decision ? advice_since_.value_or(now) : std::optional<base::TimePoint>();
   const bool is_lasting = decision && (decision->advice.reason() != datum::inspect::NO_QUORUM ||
@@ -243,7 +248,7 @@ start::Advice HistoryWatch::Advise(const std::optional<start::Decision>& decisio
   return facts_.advice = is_lasting ? decision->advice : start::Advice();
 }
 
-start::Contents HistoryWatch::ReadContents() const {
+start::Contents RivalWatch::ReadContents() const {
   const raft::NodeStatus node = member_.replica.status();
   start::Contents contents;
   contents.set_revision(member_.state.revision());
@@ -265,12 +270,12 @@ start::Contents HistoryWatch::ReadContents() const {
   return contents;
 }
 
-void HistoryWatch::NotePeer(const start::Card& self, const std::string& address,
-                            const start::Card& peer) {
+void RivalWatch::NotePeer(const start::Card& self, const std::string& address,
+                          const start::Card& peer) {
   if (member_.book.Foresee(raft::Index(peer.roster().index()), AddressesIn(peer.roster())))
     member_.keeper.OnNews();
   member_.peers.NoteAnswer(peer.member_id(), address);
-  // The peer has compared more terms than its card shows.
+  // The peer has found a fork in terms that are too old for its card.
   if (member_.peers.SeesFork(peer.member_id()) &&
       !store::MarkAt(peer.trail(), self.trail().index())) {
     const std::lock_guard lock(mutex_);
@@ -278,7 +283,7 @@ void HistoryWatch::NotePeer(const start::Card& self, const std::string& address,
   }
 }
 
-void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& answers) {
+void RivalWatch::NoteAnswers(const start::Facts& facts, const start::Answers& answers) {
   const start::Card self = start::CardOf(facts);
   std::string rival;
   bool others_restore = false;
@@ -288,7 +293,7 @@ void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& 
     if (answer->card().stage() == start::Card::YIELDS) rival = name;
     others_restore |= answer->card().stage() == start::Card::RESTORES;
     const std::lock_guard lock(mutex_);
-    if (answer->restore_offer().has_wanted() && start::Claims(self, answer->card().place()))
+    if (answer->restore_offer().has_wanted() && start::HasMemberAt(self, answer->card().place()))
       wanted_ = answer->restore_offer();
   }
   waits_for_restarts_ = others_restore && !self.has_leader() && !start::IsRestartedLast(facts);
@@ -296,7 +301,7 @@ void HistoryWatch::NoteAnswers(const start::Facts& facts, const start::Answers& 
     LOG(ERROR) << "member has other data member=" << base::Quoted(rival) << " help=\"see its log\"";
 }
 
-base::Duration HistoryWatch::Tend() {
+base::Duration RivalWatch::Tend() {
   CheckLog();
   SaveNotes();
   const start::Facts facts = CurrentFacts();
@@ -323,21 +328,21 @@ base::Duration HistoryWatch::Tend() {
   return has_id || has_tidied_ ? kWatchPause : kStartingPause;
 }
 
-void HistoryWatch::CheckLog() {
+void RivalWatch::CheckLog() {
   const bool is_deleted = member_.directory_guard.LogIsDeleted();
   LOG_IF_EVERY_N(ERROR, is_deleted, 10) << "log deleted effect=\"refuses writes\" help=\"save a "
                                            "snapshot before you stop this member\"";
   if (!std::exchange(lacks_log_, is_deleted) && !is_deleted) return;
   UpdateGate();
   if (is_deleted) member_.start_tasks.Begin(kLogTask);
-  // Only the state keeps the entries now, also those of other members' clients. But a flush loses a
-  // state that is being deleted too.
+  // With the log deleted, only the state keeps the entries, so it is flushed. The pause lets a
+  // running deletion finish: a flush into a half-deleted state would lose that state.
   base::Pause(kDeletionTime);
   if (Exists(member_.storage->state_path() + "/CURRENT")) member_.storage->machine->Flush();
   if (!is_deleted) member_.start_tasks.Finish(kLogTask);
 }
 
-void HistoryWatch::SaveNotes() {
+void RivalWatch::SaveNotes() {
   if (member_.directory_guard.LogIsDeleted()) return;
   member_.trail.Save();
   const auto applied = AppliedAncestry(member_.state, member_.peers.identity().cluster_id);
@@ -364,7 +369,7 @@ void HistoryWatch::SaveNotes() {
   member_.storage->promises->SaveNotes(std::move(record));
 }
 
-void HistoryWatch::AnswerWantedFiles() {
+void RivalWatch::AnswerWantedFiles() {
   std::unique_lock lock(mutex_);
   const start::RestoreOffer offer = std::exchange(wanted_, {});
   if (!offer.has_wanted() || member_.clock.Now() < files_due_) return;
@@ -375,7 +380,7 @@ void HistoryWatch::AnswerWantedFiles() {
   has_source_of_ = has_files ? offer.order() : "";
 }
 
-void HistoryWatch::TidyUp(const start::Facts& facts) const {
+void RivalWatch::TidyUp(const start::Facts& facts) const {
   constexpr std::string_view kAside = "set-aside-";
   const Config& config = member_.config;
   const store::Ancestry& ancestry = facts.roster().ancestry();
@@ -387,7 +392,7 @@ void HistoryWatch::TidyUp(const start::Facts& facts) const {
     LOG(INFO) << "older copy deleted name=" << name;
     DataDir::RemoveAll(path);
   }
-  // --backup-dir may be newer than the restores.
+  // Records the restore ids in --backup-dir, which may have been set up after those restores.
   NoteRestores(config, {ancestry.restore_ids().begin(), ancestry.restore_ids().end()},
                facts.directory.identity.restored_revision());
 }

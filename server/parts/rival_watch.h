@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// history_watch.h: the part of a running member that gives its history an id, keeps its notes
-// current, and asks the rules of the start whether it may still serve (docs/design/start.md).
+// rival_watch.h: keeps a running member from serving beside a rival cluster. It asks the rules of
+// the start again and again (docs/design/start.md). It also gives a new incarnation its id, and
+// keeps the roster on disk current.
 //
 // Threads: two of its own. One waits for other members, and one for the log and for disks.
 
@@ -20,11 +21,11 @@
 #include "server/replica/gate.h"
 #include "server/start/decision.h"
 #include "server/start/facts.h"
-#include "server/start/host/lookout.h"
+#include "server/start/host/peer_prober.h"
 
 namespace server {
 
-class HistoryWatch {
+class RivalWatch {
  public:
   // The pointers must outlive this object.
   struct Parts {
@@ -36,11 +37,12 @@ class HistoryWatch {
   };
 
   // `notes` are those with which the member has started.
-  HistoryWatch(Parts parts, start::Notes notes);
+  RivalWatch(Parts parts, start::Notes notes);
 
-  // See HealthSources::waits_for_restarts. That is so if a restore is cancelled. Threads: any.
+  // True while other members wait for a restore that this member has no flags for. See
+  // HealthSources::waits_for_restarts. Threads: any.
   bool waits_for_restarts() const { return waits_for_restarts_; }
-  // True while members of another history answer where this cluster is. Threads: any.
+  // True while members of another incarnation answer at this cluster's addresses. Threads: any.
   bool hears_rival() const { return hears_rival_; }
 
   // Answers with a datum.inspect.InspectResponse after the next look. Threads: any.
@@ -54,7 +56,8 @@ class HistoryWatch {
  private:
   // With the members and the leader of this moment. Threads: any.
   start::Facts CurrentFacts() const;
-  // Both return the pause before the next round.
+  // Look asks other members, and Tend does the work on this member's disk and log. Both return the
+  // pause before the next round.
   std::optional<base::Duration> Look();
   base::Duration Tend();
 
@@ -74,7 +77,7 @@ class HistoryWatch {
 
   const Parts parts_;
   LocalMember& member_;
-  start::Lookout lookout_;
+  start::PeerProber prober_;
   bool awaits_voters_ = false;
   bool lacks_log_ = false;
   std::atomic<bool> waits_for_restarts_{false};
@@ -82,7 +85,7 @@ class HistoryWatch {
   bool has_tidied_ = false;
   base::TimePoint files_due_;
 
-  // These four belong to the looks.
+  // Only the thread of Look uses these four.
   bool has_moves_ = false;
   std::optional<base::TimePoint> advice_since_;
   base::TimePoint advice_line_due_;
@@ -91,7 +94,8 @@ class HistoryWatch {
   // Guards the next five.
   mutable std::mutex mutex_;
   start::Facts facts_;
-  // The offer of a member that wants files, and the order for which this one has them.
+  // The offer of a member that lacks the source of its restore. And the hash of a restore's flags
+  // whose source this member has.
   start::RestoreOffer wanted_;
   std::string has_source_of_;
   std::vector<rpc::UnaryDone> inspections_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// lookout.h: asks the members that this one expects, and those that expect this one.
+// peer_prober.h: fetches the cards of the members that this member expects, and of the members that
+// have recently called it.
 //
 // Threads: NoteCaller and Cancel from any; the rest from one.
 
@@ -18,10 +19,10 @@
 
 namespace server::start {
 
-class Lookout {
+class PeerProber {
  public:
   // `clock` must outlive this object.
-  Lookout(const TlsContexts& tls, const base::Clock* clock)
+  PeerProber(const TlsContexts& tls, const base::Clock* clock)
       : clock_(clock), others_({}, /*self=*/"", tls, clock) {}
 
   void NoteCaller(const IntroduceRequest& request);
@@ -42,8 +43,8 @@ class Lookout {
   const base::Clock* const clock_;
   ListedMembers others_;
   UrlsByName asked_;
-  // `member add` may have named this member's address in another way than its flags do. The leader
-  // compares only texts.
+  // `member add` may have spelled this member's address differently than its flags do. The leader
+  // compares only the texts, so the next request uses the registered spelling.
   std::vector<std::string> registered_urls_;
   std::mutex mutex_;
   // By URL. Guarded by mutex_.

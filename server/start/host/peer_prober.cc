@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/start/host/lookout.h"
+#include "server/start/host/peer_prober.h"
 
 #include <algorithm>
 #include <chrono>
@@ -9,7 +9,7 @@
 #include "server/config/same_address.h"
 #include "server/members/introduction.h"
 #include "server/start/cards.h"
-#include "server/start/sides.h"
+#include "server/start/cluster_views.h"
 
 namespace server::start {
 namespace {
@@ -22,7 +22,7 @@ constexpr size_t kCallerBytesMax = 4096;
 
 }  // namespace
 
-void Lookout::NoteCaller(const IntroduceRequest& request) {
+void PeerProber::NoteCaller(const IntroduceRequest& request) {
   if (request.caller().ByteSizeLong() + request.called_url().size() > kCallerBytesMax) return;
   const std::lock_guard lock(mutex_);
   const auto note = [&](const std::string& url, const std::string& name) {
@@ -30,18 +30,19 @@ void Lookout::NoteCaller(const IntroduceRequest& request) {
       callers_[url] = {name, clock_->Now() + kCallerLifetime};
   };
   for (const std::string& url : request.caller().peer_urls()) note(url, request.caller().name());
-  // The answer from there shows that the URL leads to this member.
+  // The caller may know this member by another URL. Asking that URL shows whether it leads here.
   if (!request.called_url().empty()) note(request.called_url(), "");
 }
 
-Answers Lookout::Look(const Facts& facts, bool for_leader,
-                      const std::vector<std::string>& connected) {
+Answers PeerProber::Look(const Facts& facts, bool for_leader,
+                         const std::vector<std::string>& connected) {
   const UrlsByName expected = ExpectedMembers(facts);
   asked_ = expected;
   {
     const std::lock_guard lock(mutex_);
-    // A member that converts etcd's data answers, but does not call.
-    if (facts.running || !HasRestoreOrder(facts))
+    // During a restore, callers do not expire: a member that converts etcd's data stops calling,
+    // but still answers.
+    if (facts.running || !HasPendingRestore(facts))
       std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
     for (const auto& [url, caller] : callers_) {
       if (!caller.name.empty() ||
@@ -57,7 +58,8 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   const Card self = CardOf(facts);
   const auto request_for = [&](const std::string& name, const std::string& address) {
     IntroduceRequest request = LookRequest(self.member_id());
-    // Otherwise two callers would keep each other calling.
+    // Only an expected member is asked to call back. Otherwise two members would call each other
+    // for ever.
     if (expected.contains(name) && HasAddress(expected.at(name), address) && !facts.flags.dry_run) {
       *request.mutable_caller() = self.place();
       request.set_called_url(UrlsAt(expected.at(name), address).front());
@@ -71,7 +73,7 @@ Answers Lookout::Look(const Facts& facts, bool for_leader,
   return answers;
 }
 
-Answers Lookout::Introduce(const std::map<std::string, IntroduceRequest>& requests) {
+Answers PeerProber::Introduce(const std::map<std::string, IntroduceRequest>& requests) {
   const auto request_for = [&](const std::string&,
                                const std::string& address) -> std::optional<IntroduceRequest> {
     if (!requests.contains(address)) return std::nullopt;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/start/sides.h"
+#include "server/start/cluster_views.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -22,7 +22,7 @@ bool AreOneAddress(const std::string& a, const std::string& b) {
                        absl::StripPrefix(CanonicalUrl(b), "https://");
 }
 
-// Empty if the card does not know it.
+// The uuid of that member's data directory. Empty if the card does not know it.
 std::string_view DirectoryOf(const Card& card, uint64_t member_id) {
   if (member_id == card.member_id()) return card.data_dir_uuid();
   const RosterMember* const member = FindMember(card.roster(), member_id);
@@ -36,7 +36,8 @@ bool HasMemberUnknownTo(const Roster& roster, const Roster& other) {
   });
 }
 
-// A fork that a member has seen stays one when the trails can no longer be compared.
+// True if the logs have diverged. After a member has noted a fork, only a trail that contains the
+// other one disproves the fork.
 bool AreOnTwoBranches(const Card& a, const Card& b) {
   if (a.has_forked() == b.has_forked()) return store::HaveForked(a.trail(), b.trail());
   const auto [shorter, longer] =
@@ -44,55 +45,58 @@ bool AreOnTwoBranches(const Card& a, const Card& b) {
   return shorter.terms().empty() || !store::HasAllOf(longer, shorter);
 }
 
-// A force and a promotion declare the parent dead. A restore may only be a trial.
+// True if `later` was meant to replace `earlier`. A force and a promotion always are. A restore may
+// only be a test.
 bool Supersedes(const Ancestry& later, const Ancestry& earlier) {
   return store::HasReplaced(later, earlier) ||
          (later.origin() != Ancestry::RESTORED && store::DescendsFrom(later, earlier));
 }
 
-// True if both clusters have a member at one place. A copy is not where its roster has it.
-bool Collide(const Card& a, const Card& b) {
-  return Claims(a, b.place()) || Claims(b, a.place()) ||
+// True if both clusters have a member at the same place. The registered place of `a` itself does
+// not count, because `a` may be a copy that runs elsewhere.
+bool HaveMemberAtOnePlace(const Card& a, const Card& b) {
+  return HasMemberAt(a, b.place()) || HasMemberAt(b, a.place()) ||
          std::ranges::any_of(a.roster().members(), [&](const RosterMember& member) {
            return member.id() != a.member_id() &&
-                  Claims(b, PlaceOf(member.name(),
-                                    {member.peer_urls().begin(), member.peer_urls().end()}));
+                  HasMemberAt(b, PlaceOf(member.name(),
+                                         {member.peer_urls().begin(), member.peer_urls().end()}));
          });
 }
 
-void Assess(const Card* self, const std::vector<const Card*>& heard, Side* side) {
+// Fills in the card and the flags of `view` from its answers. `self` is null for a rival.
+void Assess(const Card* self, const std::vector<const Card*>& heard, ClusterView* view) {
   std::set<uint64_t> present;
   int64_t revision = 0;
-  bool has_blank_trails = true;
+  bool trails_have_no_keys = true;
   const auto count = [&](const Card& card, bool takes_part) {
-    if (card.roster().index() > side->card->roster().index()) side->card = &card;
+    if (card.roster().index() > view->card->roster().index()) view->card = &card;
     if (takes_part) present.insert(card.member_id());
     if (card.has_leader()) revision = std::max(revision, card.revision());
-    has_blank_trails &= !card.has_leader() && card.trail().index() != 0 &&
-                        card.trail().revision() == store::kEmptyStoreRevision;
-    side->is_fenced |= card.is_fenced();
-    side->has_leader |= card.has_leader();
+    trails_have_no_keys &= !card.has_leader() && card.trail().index() != 0 &&
+                           card.trail().revision() == store::kEmptyStoreRevision;
+    view->is_fenced |= card.is_fenced();
+    view->has_leader |= card.has_leader();
   };
   if (self != nullptr) count(*self, self->stage() != Card::RESTORES);
-  for (const IntroduceResponse* answer : side->answers) {
+  for (const IntroduceResponse* answer : view->answers) {
     const Card& card = answer->card();
     count(card, card.stage() == Card::STARTS || card.stage() == Card::RUNS);
   }
-  const Roster& roster = side->card->roster();
+  const Roster& roster = view->card->roster();
   const size_t voters = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
     return !member.is_learner() && present.contains(member.id());
   });
-  // A leader that was paused may not know yet that its voters have other disks now.
+  // A leader that was paused may not know yet that its voters now belong to another cluster.
   const size_t displaced = std::ranges::count_if(roster.members(), [&](const RosterMember& member) {
     return !member.is_learner() && !present.contains(member.id()) &&
            std::ranges::any_of(heard, [&](const Card* card) {
              return IsAt(member.name(), member.peer_urls(), card->place()) &&
-                    !AreOneCluster(*card, *side->card);
+                    !AreOneCluster(*card, *view->card);
            });
   });
-  side->has_leader &= displaced == 0 || 2 * displaced < CountVoters(roster);
-  side->has_quorum = side->has_leader || voters > CountVoters(roster) / 2;
-  side->is_blank = revision == store::kEmptyStoreRevision || has_blank_trails;
+  view->has_leader &= displaced == 0 || 2 * displaced < CountVoters(roster);
+  view->has_quorum = view->has_leader || voters > CountVoters(roster) / 2;
+  view->has_no_keys = revision == store::kEmptyStoreRevision || trails_have_no_keys;
 }
 
 }  // namespace
@@ -108,8 +112,8 @@ bool Lists(const Card& card, const Place& place) {
   });
 }
 
-bool Claims(const Card& card, const Place& place) {
-  // It may be a copy, and then has nothing to do with the places of the originals.
+bool HasMemberAt(const Card& card, const Place& place) {
+  // A member at a new address may be a copy, so it expects only the members that it lists.
   if (HasMoved(card.roster(), card) && !Lists(card, place)) return false;
   for (const Place& former : card.former_places()) {
     if (IsAt(former.name(), former.peer_urls(), place)) return true;
@@ -135,7 +139,8 @@ bool HasMoved(const Roster& roster, const Card& card) {
 }
 
 bool CanJoin(const Card& self, const Card& other) {
-  return Claims(other, self.place()) || Lists(other, self.place()) || Lists(self, other.place());
+  return HasMemberAt(other, self.place()) || Lists(other, self.place()) ||
+         Lists(self, other.place());
 }
 
 bool IsCopyBeside(const Card& self, const Card& other) {
@@ -151,7 +156,7 @@ bool AreOneCluster(const Card& a, const Card& b) {
   const bool have_ids = first.ancestry().id() != 0 && second.ancestry().id() != 0;
   if (have_ids && first.ancestry().id() != second.ancestry().id()) return false;
   if (AreOnTwoBranches(a, b)) return false;
-  // Copies of one history that have changed their members are two clusters as well.
+  // Copies of one incarnation are also two clusters if each has changed its members.
   bool share_a_directory = false;
   for (const Roster* roster : {&first, &second}) {
     for (const RosterMember& member : roster->members()) {
@@ -174,7 +179,7 @@ bool AreOneCluster(const Card& a, const Card& b) {
 
 bool BelongTogether(const Card& a, const Card& b) {
   const auto expects = [](const Card& one, const Card& other) {
-    return Claims(one, other.place()) ||
+    return HasMemberAt(one, other.place()) ||
            (one.place().name() != other.place().name() && Lists(one, other.place()) &&
             (one.follows_list() || Lists(other, one.place())));
   };
@@ -188,7 +193,7 @@ bool BelongTogether(const Card& a, const Card& b) {
   return are_related && (expects(a, b) || expects(b, a));
 }
 
-Sides::Sides(const Card& self, const Answers& answers) : own{.card = &self} {
+ClusterViews::ClusterViews(const Card& self, const Answers& answers) : own{.card = &self} {
   std::vector<const Card*> heard = {&self};
   for (const auto& [name, address, answer] : answers) {
     if (!answer.ok()) continue;
@@ -198,14 +203,14 @@ Sides::Sides(const Card& self, const Answers& answers) : own{.card = &self} {
     if (AreOneCluster(self, card)) {
       own.answers.push_back(&*answer);
     } else if (BelongTogether(self, card)) {
-      auto side = std::ranges::find_if(
-          rivals, [&](const Side& known) { return AreOneCluster(*known.card, card); });
-      if (side == rivals.end()) side = rivals.insert(side, {.card = &card});
-      side->answers.push_back(&*answer);
+      auto view = std::ranges::find_if(
+          rivals, [&](const ClusterView& known) { return AreOneCluster(*known.card, card); });
+      if (view == rivals.end()) view = rivals.insert(view, {.card = &card});
+      view->answers.push_back(&*answer);
     }
   }
   Assess(&self, heard, &own);
-  for (Side& rival : rivals) Assess(nullptr, heard, &rival);
+  for (ClusterView& rival : rivals) Assess(nullptr, heard, &rival);
 }
 
 bool Outranks(const Card& a, const Card& b) {
@@ -218,18 +223,20 @@ bool Outranks(const Card& a, const Card& b) {
   return rank(a, b) > rank(b, a);
 }
 
-bool MustYield(const Side& own, const Side& rival) {
+bool MustYield(const ClusterView& own, const ClusterView& rival) {
   if (!rival.has_quorum || base::Planted("rivals-both-serve")) return false;
-  // A fenced cluster has given way already.
+  // A fenced cluster takes no writes, so it is no danger to the other one.
   if (own.is_fenced || rival.is_fenced) return false;
-  // If only a list ties them, the smaller one is usually a copy with the flags of the larger one.
+  // If only --initial-cluster ties them, the smaller cluster is usually a copy that still has the
+  // flags of the larger one.
   const size_t voters = CountVoters(own.card->roster());
   const size_t others = CountVoters(rival.card->roster());
   // After a takeover or an upgrade, a directory has no roster yet.
-  if (std::min(voters, others) > 0 && voters != others && !Collide(*own.card, *rival.card))
+  if (std::min(voters, others) > 0 && voters != others &&
+      !HaveMemberAtOnePlace(*own.card, *rival.card))
     return voters < others;
   // A member that has lost its disk may have founded a cluster while the others were down.
-  if (own.is_blank != rival.is_blank) return own.is_blank;
+  if (own.has_no_keys != rival.has_no_keys) return own.has_no_keys;
   // Clients rely on the cluster that serves already.
   if (own.has_leader != rival.has_leader) return rival.has_leader;
   return !own.has_quorum || Outranks(*rival.card, *own.card);
