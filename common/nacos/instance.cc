@@ -169,7 +169,8 @@ std::string Overlay::Encode() const {
   JsonObject json;
   if (weight) json.Raw("weight", JsonNumber(*weight));
   if (enabled) json.Flag("enabled", *enabled);
-  // The marks and times of an edited copy must not stick to the provider that moves to its address.
+  // If an operator edits a mirror's copy, the overlay must not keep the copy's marks and timeouts.
+  // They would stick to the provider that later moves to this address.
   Metadata own = metadata;
   std::erase_if(own, [this](const auto& entry) {
     const bool is_time = entry.first == kBeatTimeoutName || entry.first == kDeleteTimeoutName;

@@ -26,20 +26,20 @@
 
 namespace nacos {
 
-// Metadata, in milliseconds.
+// These entries of an instance's metadata are times in milliseconds.
 inline constexpr char kBeatIntervalName[] = "preserved.heart.beat.interval";
 inline constexpr char kBeatTimeoutName[] = "preserved.heart.beat.timeout";
 inline constexpr char kDeleteTimeoutName[] = "preserved.ip.delete.timeout";
 
-// A parameter of Datum's own for an update: the instance's own `enabled` counts again.
+// Datum's own parameter for an update: drops the operator's `enabled`, so the instance's applies.
 inline constexpr char kEndsSwitchName[] = "endsSwitch";
-// One for a registration or its end: it leaves a persistent instance alone that has no kCopyMark.
+// Datum's own parameter: a persistent instance without kCopyMark is neither replaced nor removed.
 inline constexpr char kOnlyCopyName[] = "onlyCopy";
 // In the metadata of the instances that a mirror has copied.
 inline constexpr char kCopyMark[] = "datum.mirror";
 // Names the source of a copy. Copies of release 0.3 lack it.
 inline constexpr char kSourceMark[] = "datum.mirror.source";
-// Python's client 1.0 registers there if the application names no cluster, and names none later.
+// Python's client 1.0 registers in this cluster by default, but omits it from its later calls.
 inline constexpr char kClusterOfPython[] = "None";
 
 inline constexpr char kSessionSuffix[] = "+session";
@@ -54,7 +54,7 @@ struct ServiceId {
   // `name` may be "GROUP@@NAME". Errors: InvalidArgument.
   static absl::StatusOr<ServiceId> Of(const std::string& tenant, const std::string& group,
                                       const std::string& name);
-  // Requires: it has the slashes of a result of Prefix.
+  // Requires: `prefix` has the form that Prefix returns.
   static ServiceId OfPrefix(const std::string& prefix);
 
   std::string Prefix() const;
@@ -92,9 +92,9 @@ struct Instance {
   std::string Address() const;
   // The ip, with brackets for IPv6.
   std::string UrlHost() const;
-  // Without a suffix.
+  // The key of the instance's address, without a suffix.
   std::string Key(const ServiceId& service) const { return service.Prefix() + Address(); }
-  // Both the stored value and Nacos's form.
+  // Returns Nacos's JSON, which is also the stored value.
   std::string Encode(const ServiceId& service) const;
 
   std::string ip;
@@ -104,17 +104,18 @@ struct Instance {
   bool healthy = true;
   bool enabled = true;
   bool ephemeral = false;
-  // Only of an ephemeral instance, if its client has chosen one.
+  // Empty unless the client of an ephemeral instance has chosen an id.
   std::string id;
   Metadata metadata;
 };
 
-// Another value would pass for an empty list, which means all. Errors: InvalidArgument.
+// Any other JSON would pass for an empty list, which means all instances. Errors: InvalidArgument.
 absl::Status CheckListOfInstances(const Json& json);
 
+// An operator's changes to the instances at one address. They override what the provider registers.
 struct Overlay {
   static Overlay Decode(std::string_view value);
-  // Empty if it changes nothing, because it then needs no key.
+  // Empty if the overlay changes nothing, and so needs no key.
   std::string Encode() const;
   void ApplyTo(Instance* instance) const;
 

@@ -26,23 +26,23 @@ struct Json {
   // An empty value if the object has no such field.
   const Json& operator[](std::string_view field) const;
 
-  // Its memory, which can be many times that of its text.
+  // The memory of the tree, which can be many times the size of its text.
   size_t Bytes() const;
 
   // The name within the parent, if that is an object.
   std::string name;
-  // Of a string, a number or a boolean.
+  // The value of a string, a number or a boolean.
   std::string text;
-  // Of an object or a list.
+  // The fields of an object, or the items of a list.
   std::vector<Json> children;
-  // Set by Parse, for a reader to which an empty list means more than a missing one.
+  // Parse sets the kind, so that a reader can tell an empty list from a missing one.
   Kind kind = Kind::kNull;
 };
 
 // False for "false", "0", "no" and "off" in any case, as in Spring. `missing` for "".
 bool FlagOf(const std::string& text, bool missing);
 
-// With its quotes. Invalid bytes become U+FFFD.
+// Returns a JSON string with its quotes. Invalid bytes become U+FFFD.
 std::string JsonText(std::string_view text);
 // `values` are JSON already.
 std::string JsonList(const std::vector<std::string>& values);

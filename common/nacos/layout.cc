@@ -34,7 +34,7 @@ constexpr std::array<std::pair<const char*, std::string Meta::*>, 8> kMetaFields
     {"encryptedDataKey", &Meta::encrypted_data_key},
 }};
 
-// Java's client takes the same ones, and so did Nacos up to 2.2.
+// Java's client accepts the same characters, and so did Nacos up to 2.2.
 bool IsLetterOrDigit(uint32_t code_point) {
   const auto category = utf8proc_category(static_cast<utf8proc_int32_t>(code_point));
   return (category >= UTF8PROC_CATEGORY_LU && category <= UTF8PROC_CATEGORY_LO) ||

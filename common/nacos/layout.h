@@ -7,7 +7,7 @@
 //   /nacos/config/NAMESPACE/GROUP/DATA_ID+beta      JSON: the content, and who gets it
 //   /nacos/config/NAMESPACE/GROUP/DATA_ID+tag.TAG   JSON: the content
 //   /nacos/namespace/NAMESPACE                      JSON: name and description
-//   /nacos/service/NAMESPACE/GROUP/SERVICE/...      see naming/instance.h
+//   /nacos/service/NAMESPACE/GROUP/SERVICE/...      see instance.h
 //
 // "+" sorts before all characters of names. So one range has a configuration with its companions.
 // A prefix would also have the configurations whose names begin alike.
@@ -50,14 +50,14 @@ bool IsMissingParameter(const absl::Status& status);
 // digits and characters of "_-.:". Letters and digits are Unicode's, and each counts as one. "."
 // and ".." are refused, because names become paths.
 absl::Status CheckName(std::string_view parameter, std::string_view name, size_t bytes_max);
-// As in a form.
+// Encodes the text as a value of an HTML form.
 std::string UrlEncoded(std::string_view text);
 
 // The name in keys: "public" for "".
 std::string NamespaceOf(std::string_view tenant);
 
 struct ConfigId {
-  // Empty if the key is not that of a content.
+  // Empty unless the key holds the content of a configuration.
   static std::optional<ConfigId> OfKey(std::string_view key);
 
   // Errors: those of CheckName.
@@ -66,13 +66,13 @@ struct ConfigId {
   // The end of the range of the content and its companions.
   std::string End() const;
 
-  // As the client has spelled it. A client does not know an answer with the other spelling.
+  // The namespace in the client's spelling, "" or "public". Clients ignore the other spelling.
   std::string tenant;
   std::string group;
   std::string data_id;
 };
 
-// The key of the content, for its own key and those of its companions.
+// Removes the suffix of a companion, such as "+meta", and so gives the key of the content.
 std::string_view ContentKeyOf(std::string_view key);
 // The end of the range that begins with the key of a content.
 std::string EndOfConfig(std::string_view key);
@@ -109,7 +109,7 @@ struct Gray {
   std::string Encode() const;
 
   std::string content;
-  // Only of a beta. Separated by commas.
+  // The addresses that get a beta release, separated by commas. Empty for a tag release.
   std::string ips;
 };
 

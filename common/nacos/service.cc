@@ -19,23 +19,25 @@ constexpr int64_t kCacheMs = 3000;
 // A client ignores a list whose lastRefTime is older than its own. Revisions are in order on all
 // members, and clocks are not. This lifts them above the times that the client has from Nacos.
 constexpr int64_t kFirstRefTime = int64_t{1} << 42;
-// A new or restored cluster begins above the earlier one, which has made fewer revisions than this.
+// lastRefTime also counts the time at which the incarnation began. So a new or restored cluster
+// starts above its predecessor, which has made fewer than this many revisions per millisecond.
 constexpr int64_t kRefTimePerMs = 1000;
 
-std::set<const Host*> OlderTwinsIn(const std::vector<std::shared_ptr<const Place>>& places) {
-  const auto cluster_of = [](const auto& place) {
-    return std::string_view(place->hosts.front().cluster);
+std::set<const Host*> OlderDuplicatesIn(
+    const std::vector<std::shared_ptr<const AddressEntry>>& entries) {
+  const auto cluster_of = [](const auto& entry) {
+    return std::string_view(entry->hosts.front().cluster);
   };
   std::set<const Host*> older;
-  if (places.empty() || cluster_of(places.front()) == cluster_of(places.back())) return older;
-  std::unordered_map<std::string_view, const Place*> newest;
-  for (const auto& place : places) {
-    const std::string_view address = place->address;
-    const auto [twin, is_first] =
-        newest.emplace(address.substr(address.find('#') + 1), place.get());
+  if (entries.empty() || cluster_of(entries.front()) == cluster_of(entries.back())) return older;
+  std::unordered_map<std::string_view, const AddressEntry*> newest;
+  for (const auto& entry : entries) {
+    const std::string_view address = entry->address;
+    const auto [duplicate, is_first] =
+        newest.emplace(address.substr(address.find('#') + 1), entry.get());
     if (is_first) continue;
-    const Place* loser = place.get();
-    if (loser->revision > twin->second->revision) std::swap(loser, twin->second);
+    const AddressEntry* loser = entry.get();
+    if (loser->revision > duplicate->second->revision) std::swap(loser, duplicate->second);
     for (const Host& host : loser->hosts) older.insert(&host);
   }
   return older;
@@ -47,33 +49,33 @@ Instance Host::Decode() const {
   return Instance::Of(Json::Parse(json).value_or(Json())).value_or(Instance());
 }
 
-std::shared_ptr<const Place> Service::Find(std::string_view address) const {
+std::shared_ptr<const AddressEntry> Service::Find(std::string_view address) const {
   const auto found = std::ranges::lower_bound(
-      places, address, std::less<>(),
-      [](const auto& place) -> std::string_view { return place->address; });
-  return found != places.end() && (*found)->address == address ? *found : nullptr;
+      entries, address, std::less<>(),
+      [](const auto& entry) -> std::string_view { return entry->address; });
+  return found != entries.end() && (*found)->address == address ? *found : nullptr;
 }
 
-std::vector<const Place*> Service::FindInClusters(const Instance& named) const {
+std::vector<const AddressEntry*> Service::FindInClusters(const Instance& named) const {
   const std::string own = named.Address();
   const std::string ending = own.substr(named.cluster.size());
-  std::vector<const Place*> found;
-  for (auto first = places.begin(); first != places.end();) {
+  std::vector<const AddressEntry*> found;
+  for (auto first = entries.begin(); first != entries.end();) {
     const std::string cluster = (*first)->address.substr(0, (*first)->address.find('#'));
-    if (const auto place = Find(cluster + ending)) found.push_back(place.get());
+    if (const auto entry = Find(cluster + ending)) found.push_back(entry.get());
     first = std::partition_point(
-        first + 1, places.end(),
-        [start = cluster + '#'](const auto& place) { return place->address.starts_with(start); });
+        first + 1, entries.end(),
+        [start = cluster + '#'](const auto& entry) { return entry->address.starts_with(start); });
   }
-  std::ranges::stable_sort(found, {}, [&](const Place* place) {
-    return std::pair(-place->beat_revision, place->address != own);
+  std::ranges::stable_sort(found, {}, [&](const AddressEntry* entry) {
+    return std::pair(-entry->beat_revision, entry->address != own);
   });
   return found;
 }
 
 std::set<std::string> Service::Clusters() const {
   std::set<std::string> names;
-  for (const auto& place : places) names.insert(place->hosts.front().cluster);
+  for (const auto& entry : entries) names.insert(entry->hosts.front().cluster);
   return names;
 }
 
@@ -82,8 +84,8 @@ std::vector<const Host*> Service::Select(const InstanceFilter& filter) const {
       absl::StrSplit(filter.clusters, ',', absl::SkipEmpty());
   std::vector<const Host*> chosen;
   chosen.reserve(hosts);
-  for (const auto& place : places) {
-    for (const Host& host : place->hosts) {
+  for (const auto& entry : entries) {
+    for (const Host& host : entry->hosts) {
       if (filter.only_healthy && !host.healthy) continue;
       if (!clusters.empty() && !clusters.contains(host.cluster)) continue;
       chosen.push_back(&host);
@@ -96,9 +98,9 @@ HostList Service::List(const InstanceFilter& filter) const {
   std::vector<const Host*> chosen = Select(filter);
   std::erase_if(chosen, [](const Host* host) { return !host->enabled; });
   // Java's client compares lists by the last host of each ip and port, and would miss a change.
-  if (!older_twins.empty())
-    std::ranges::stable_partition(chosen,
-                                  [this](const Host* host) { return older_twins.contains(host); });
+  if (!older_duplicates.empty())
+    std::ranges::stable_partition(
+        chosen, [this](const Host* host) { return older_duplicates.contains(host); });
   const auto healthy = std::ranges::count_if(chosen, &Host::healthy);
   HostList list = {"[", settings && !chosen.empty() &&
                             static_cast<double>(healthy) / static_cast<double>(chosen.size()) <=
@@ -135,7 +137,7 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
                          bool has_lease) {
   const InstanceKey parts = InstanceKey::Of(key);
   if (parts.address != open_.address) {
-    FinishPlace();
+    FinishEntry();
     if (service_.hosts >= Service::kHostsMax || service_.json_bytes >= Service::kBytesMax)
       return false;
     open_.address = parts.address;
@@ -149,7 +151,7 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
     service_.settings = ServiceSettings::Decode(value);
     service_.settings_bytes = value.size();
   }
-  // A copy, as from an export or a rollback, would never end.
+  // An ephemeral key without a lease, as after an import or a rollback, would be listed forever.
   if (!has_lease) return true;
   if (parts.is_of_session() && !value.empty() && open_.sessions_bytes < Service::kBytesMax &&
       open_.sessions.emplace(value).second)
@@ -160,17 +162,17 @@ bool ServiceBuilder::Add(std::string_view key, std::string_view value, int64_t r
   return true;
 }
 
-// An address that is registered in several ways is listed once, by the one that says most about its
-// life.
-Place ServiceBuilder::PlaceOf(const Values& values) const {
+// An address that is registered in several ways is listed in only one: a connection goes before
+// beats, and beats go before a persistent instance, unless they have stopped and it is newer.
+AddressEntry ServiceBuilder::EntryOf(const Values& values) const {
   const bool by_session = !values.sessions.empty();
   const bool has_become_persistent = !values.beats_in_time && !values.persistent.empty() &&
                                      values.persistent_revision > values.beat_revision;
   const bool by_beats = !by_session && !values.beat.empty() && !has_become_persistent;
   const Overlay overlay = Overlay::Decode(values.overlay);
   const Json beat = values.beat.empty() ? Json() : Json::Parse(values.beat).value_or(Json());
-  Place place = {values.address, values.stamp, {}, values.beat_revision, values.revision};
-  if (!beat["metadata"][kCopyMark].name.empty()) place.beat_revision = 0;
+  AddressEntry entry = {values.address, values.stamp, {}, values.beat_revision, values.revision};
+  if (!beat["metadata"][kCopyMark].name.empty()) entry.beat_revision = 0;
   std::set<std::string> listed;
   size_t bytes = service_.json_bytes;
   const auto add = [&](const Json& one) {
@@ -184,7 +186,7 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
     if (values.sessions.size() > 1 && !listed.insert(json).second) return;
     json.shrink_to_fit();
     bytes += json.size();
-    place.hosts.push_back({instance->healthy, instance->enabled, instance->cluster, std::move(json),
+    entry.hosts.push_back({instance->healthy, instance->enabled, instance->cluster, std::move(json),
                            overlay.enabled.has_value()});
   };
   for (const std::string& session : values.sessions) {
@@ -195,33 +197,33 @@ Place ServiceBuilder::PlaceOf(const Values& values) const {
   if (!by_session && !by_beats) add(Json::Parse(values.persistent).value_or(Json()));
   const auto hide = [&](const std::string& value, bool is_ephemeral) {
     absl::StatusOr<Instance> copy = Instance::Of(Json::Parse(value).value_or(Json()));
-    if (!copy.ok() || !copy->metadata.contains(kCopyMark) || place.hosts.empty()) return;
+    if (!copy.ok() || !copy->metadata.contains(kCopyMark) || entry.hosts.empty()) return;
     copy->ephemeral = is_ephemeral;
-    std::string& hidden = place.hosts.front().hidden_copies;
+    std::string& hidden = entry.hosts.front().hidden_copies;
     hidden += (hidden.empty() ? "" : ",") + copy->Encode(service_.id);
   };
   if (by_session && !values.beat.empty()) hide(values.beat, true);
   if ((by_session || by_beats) && !values.persistent.empty()) hide(values.persistent, false);
-  return place;
+  return entry;
 }
 
-void ServiceBuilder::FinishPlace() {
+void ServiceBuilder::FinishEntry() {
   const Values values = std::exchange(open_, {});
   if (values.persistent.empty() && values.sessions.empty() && values.beat.empty()) return;
-  std::shared_ptr<const Place> place =
+  std::shared_ptr<const AddressEntry> entry =
       earlier_ == nullptr ? nullptr : earlier_->Find(values.address);
-  if (place == nullptr || place->stamp != values.stamp)
-    place = std::make_shared<const Place>(PlaceOf(values));
-  if (place->hosts.empty()) return;
-  service_.hosts += place->hosts.size();
-  for (const Host& host : place->hosts)
+  if (entry == nullptr || entry->stamp != values.stamp)
+    entry = std::make_shared<const AddressEntry>(EntryOf(values));
+  if (entry->hosts.empty()) return;
+  service_.hosts += entry->hosts.size();
+  for (const Host& host : entry->hosts)
     service_.json_bytes += host.json.size() + host.hidden_copies.size();
-  service_.places.push_back(std::move(place));
+  service_.entries.push_back(std::move(entry));
 }
 
 Service ServiceBuilder::Finish() {
-  FinishPlace();
-  service_.older_twins = OlderTwinsIn(service_.places);
+  FinishEntry();
+  service_.older_duplicates = OlderDuplicatesIn(service_.entries);
   return std::move(service_);
 }
 

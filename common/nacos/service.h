@@ -30,19 +30,19 @@ struct Host {
   std::string json;
   // An operator has set `enabled`.
   bool is_switched = false;
-  // The JSON of a mirror's copies at its address, which it hides. Separated by commas.
+  // The JSON of a mirror's copies that this instance hides at its address, separated by commas.
   std::string hidden_copies;
 };
 
 // What is registered at one address.
-struct Place {
+struct AddressEntry {
   std::string address;
-  // Equal if none of its keys has changed.
+  // A hash that changes whenever a key of this address changes.
   size_t stamp = 0;
   std::vector<Host> hosts;
-  // Of its key with kBeatSuffix. 0 for a mirror's copy, which must not draw a provider's beats.
+  // The revision of the +beat key. 0 for a mirror's copy, which must not get a provider's beats.
   int64_t beat_revision = 0;
-  // Of its newest key.
+  // The revision of the address's newest key.
   int64_t revision = 0;
 };
 
@@ -64,15 +64,15 @@ struct Service {
   static constexpr size_t kHostsMax = 10'000;
   static constexpr size_t kBytesMax = 7 << 20;
 
-  bool exists() const { return settings || !places.empty(); }
+  bool exists() const { return settings || !entries.empty(); }
   // Null if there is none.
-  std::shared_ptr<const Place> Find(std::string_view address) const;
-  // The places with this ip and port in any cluster. That of the newest key with kBeatSuffix is the
-  // first, or else that of `named`.
-  std::vector<const Place*> FindInClusters(const Instance& named) const;
+  std::shared_ptr<const AddressEntry> Find(std::string_view address) const;
+  // The entries with this ip and port in any cluster. The entry with the newest +beat key comes
+  // first, or else the entry in the cluster of `named`.
+  std::vector<const AddressEntry*> FindInClusters(const Instance& named) const;
 
   std::set<std::string> Clusters() const;
-  // Has disabled instances too.
+  // The result includes disabled instances.
   std::vector<const Host*> Select(const InstanceFilter& filter) const;
   // Leaves out disabled instances, and applies the protect threshold.
   HostList List(const InstanceFilter& filter) const;
@@ -81,14 +81,14 @@ struct Service {
 
   ServiceId id;
   int64_t revision = 0;
-  // Of the cluster's history. 0 before format 7.
+  // When the cluster's incarnation began. 0 before format 7.
   int64_t begun_at_ms = 0;
   std::optional<ServiceSettings> settings;
   size_t settings_bytes = 0;
-  // By address.
-  std::vector<std::shared_ptr<const Place>> places;
-  // Their ip and port have a newer place in another cluster.
-  std::set<const Host*> older_twins;
+  // Sorted by address.
+  std::vector<std::shared_ptr<const AddressEntry>> entries;
+  // The hosts whose ip and port have a newer entry in another cluster.
+  std::set<const Host*> older_duplicates;
   size_t hosts = 0;
   size_t json_bytes = 0;
 };
@@ -96,7 +96,7 @@ struct Service {
 // Takes the datums of a service in the order of their keys.
 class ServiceBuilder {
  public:
-  // The unchanged places of `earlier` are not parsed again. It may be null.
+  // The unchanged entries of `earlier` are not parsed again. `earlier` may be null.
   ServiceBuilder(ServiceId id, int64_t revision, const Service* earlier)
       : service_{std::move(id), revision}, earlier_(earlier) {}
 
@@ -120,8 +120,8 @@ class ServiceBuilder {
     bool beats_in_time = false;
   };
 
-  Place PlaceOf(const Values& values) const;
-  void FinishPlace();
+  AddressEntry EntryOf(const Values& values) const;
+  void FinishEntry();
 
   Service service_;
   const Service* const earlier_;

@@ -71,7 +71,7 @@ std::string ClusterSettings::Encode() const {
 std::string ClusterSettings::Request(const std::string& host) const {
   if (type != "HTTP") return "";
   std::string named_host = host;
-  // Firewalls refuse a request without one.
+  // Firewalls refuse a request without a User-Agent.
   std::string agent = "datum";
   std::string others;
   for (const absl::string_view header : absl::StrSplit(headers, '|')) {

@@ -21,7 +21,7 @@ struct ClusterSettings {
 
   std::string Encode() const;
   std::string HealthChecker() const;
-  // The head of an HTTP probe of `host`, which has the port. Empty for another type.
+  // The request of an HTTP probe. `host` includes the port. Empty unless the type is HTTP.
   std::string Request(const std::string& host) const;
 
   // TCP, HTTP or NONE.
@@ -39,12 +39,12 @@ struct ServiceSettings {
   static ServiceSettings Decode(std::string_view value);
   std::string Encode() const;
 
-  // The usual ones for a cluster without its own.
+  // Returns the defaults for a cluster without settings.
   ClusterSettings OfCluster(const std::string& name) const;
 
   double protect_threshold = 0;
   Metadata metadata;
-  // What its creator has said. A service takes instances of both kinds all the same.
+  // The service's creator has declared this kind, but a service takes instances of both kinds.
   bool ephemeral = false;
   std::map<std::string, ClusterSettings> clusters;
 };

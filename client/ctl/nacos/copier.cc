@@ -19,13 +19,15 @@ constexpr int kRoundsToSettle = 3;
 
 bool IsCopy(const Instance& instance) { return instance.metadata.contains(kCopyMark); }
 
-// Copies of release 0.3 name no source. A persistent one may be the only record of its instance.
+// Copies of release 0.3 name no source. Only the ephemeral ones count as ours, because a persistent
+// copy may be the only record of its instance.
 bool IsCopyFrom(const std::string& source, const Instance& copy) {
   const auto named = copy.metadata.find(kSourceMark);
   return named == copy.metadata.end() ? copy.ephemeral : named->second == source;
 }
 
-// Its provider may have moved without a deregistration, and must not wait until it expires.
+// True if an original has stopped beating. Its provider may have moved without a deregistration, so
+// a copy may replace the original before it expires.
 bool IsSilent(const Instance& one) {
   return !IsCopy(one) && one.ephemeral && !one.healthy && one.enabled;
 }
@@ -35,7 +37,7 @@ Instance CopyOf(Instance instance, const std::string& source) {
   instance.metadata[kSourceMark] = source;
   if (!instance.enabled) instance.metadata.emplace(kOfflineMark, "true");
   if (!instance.ephemeral) return instance;
-  // Time to restart the mirror.
+  // The copy lasts a minute without beats, so that the mirror can restart.
   instance.metadata[nacos::kBeatTimeoutName] = instance.metadata[nacos::kDeleteTimeoutName] =
       "60000";
   instance.metadata.erase(nacos::kBeatIntervalName);
@@ -62,14 +64,14 @@ struct Copier : CopyTask {
       if (IsSilent(one) && wanted.contains(one.Address())) {
         copies.emplace(one.Address(), one);
       } else if (!IsCopy(one)) {
-        const bool has_twin = wanted.erase(one.Address()) > 0;
-        Known(one).has_own_switch = !one.enabled && (has_twin || Known(one).has_own_switch);
+        const bool is_on_both_sides = wanted.erase(one.Address()) > 0;
+        Known(one).has_own_switch = !one.enabled && (is_on_both_sides || Known(one).has_own_switch);
         Note(one, Receive(one));
       }
     }
     if (!to.is_datum()) KeepOneCluster(present, &wanted);
-    // Each is a wanted copy and its listed one. New copies come first, so that the list is not
-    // empty in between.
+    // Each step pairs a wanted copy with the listed copy. New copies come first, so that the
+    // service's list is never empty in between.
     std::vector<std::pair<const Instance*, const Instance*>> steps;
     for (const auto& [address, copy] : wanted)
       steps.emplace_back(&copy, copies.contains(address) ? &copies.at(address) : nullptr);
@@ -86,8 +88,8 @@ struct Copier : CopyTask {
     return wanted.size();
   }
 
-  // By HTTP, Nacos finds an instance by its ip and port alone. So a copy would replace the instance
-  // in another cluster, and so would its end.
+  // By HTTP, Nacos finds an instance by its ip and port alone. So registering or removing a copy
+  // would also replace or remove an instance in another cluster.
   void KeepOneCluster(const std::vector<Instance>& present, ByAddress* wanted) const {
     std::map<std::pair<std::string, int>, std::string> clusters;
     const auto claim = [&](const Instance& one) {
@@ -111,7 +113,7 @@ struct Copier : CopyTask {
            absl::AlreadyExistsError("Nacos can have this ip and port in only one cluster"));
       return true;
     });
-    // The copy in its new cluster replaces it. Drop waits until the list shows that.
+    // The copy in the new cluster replaces this copy. Drop waits until the list shows that.
     for (const Instance& one : present) {
       if (IsOwn(one) && !claim(one)) Known(one).was_wanted = false;
     }
@@ -129,8 +131,8 @@ struct Copier : CopyTask {
     return address;
   }
 
-  // Nacos does not say whether a weight is the operator's. So only an instance that arrives with
-  // another one gets it.
+  // Gives an arriving instance the weight and offline switch that it had on the other side. Nacos
+  // does not say who has set a weight, so only a differing weight is overridden.
   absl::Status Receive(const Instance& real) const {
     KnownAddress& address = Known(real);
     std::optional<double> weight;
@@ -145,7 +147,7 @@ struct Copier : CopyTask {
     return absl::OkStatus();
   }
 
-  // `old` is null if no copy is listed.
+  // Creates, renews or updates a wanted copy. `old` is null if no copy is listed.
   absl::Status Keep(const Instance& copy, const Instance* old) const {
     KnownAddress& address = Known(copy);
     if (old != nullptr && !IsCopyFrom(source, *old) && address.was_taken) return absl::OkStatus();
@@ -155,7 +157,7 @@ struct Copier : CopyTask {
     const bool is_offline = copy.metadata.contains(kOfflineMark);
     address.arrives_offline = is_offline && copy.metadata.at(kOfflineMark) != kByItself;
     const bool was_offline = old != nullptr && old->metadata.contains(kOfflineMark);
-    // A switch from before a restart of the mirror shows only when the copy itself is online.
+    // The copy is disabled but has no offline mark: the mirror switched it off before a restart.
     if (was_new && old != nullptr && !old->enabled && !was_offline && !address.has_own_switch)
       address.is_switched_off = true;
     // A restore of Datum may have undone the copy and its switch.
@@ -174,10 +176,10 @@ struct Copier : CopyTask {
       Note(present, to.Beat(service, present));
     const bool was_sent = address.sent == std::pair(copy.weight, copy.metadata);
     const bool has_other_metadata = present.metadata != copy.metadata;
-    // An edit removes no name, but Nacos hides some.
+    // An operator's edit only adds or changes entries. A missing entry is one that Nacos hides.
     const bool is_edited = was_sent && !std::ranges::includes(copy.metadata, present.metadata);
     address.edited_rounds = is_edited ? address.edited_rounds + 1 : 0;
-    // Nacos saves all metadata of an edited copy as the operator's, and those would never change.
+    // Nacos saves all metadata of an edited copy as the operator's, which would hide later changes.
     if (!to.is_datum() && plan.beats && address.edited_rounds > 3 * kRoundsToSettle)
       Note(present, to.DeleteOperatorMetadata(service, present, present.metadata));
     if (!exists || ((has_other_weight || has_other_metadata) && (plan.beats || !was_sent))) {
@@ -188,7 +190,7 @@ struct Copier : CopyTask {
       // Nacos does not know a new copy at once.
       if (old == nullptr && !(is_offline && to.Find(service, copy).ok())) return absl::OkStatus();
     }
-    // The operator's switch also holds for the instance itself, from the moment that it arrives.
+    // An operator's switch belongs to the address, so it also covers the instance when it arrives.
     if (address.is_switched_off != is_offline && ((to.is_datum() && address.arrives_offline) ||
                                                   !is_offline || (was_offline && old->enabled))) {
       RETURN_IF_ERROR(to.Override(service, copy, std::nullopt, !is_offline));
@@ -204,16 +206,16 @@ struct Copier : CopyTask {
     absl::Status sent = to.Register(service, copy);
     Known(copy).was_taken |= sent.ok();
     if (sent.ok() || old == nullptr || !IsOwn(*old)) return sent;
-    // This provider must get no more calls, and the end of its copy needs no room.
+    // The provider must get no more calls, so remove the copy. A full store still allows that.
     if ((!copy.enabled && !old->metadata.contains(kOfflineMark)) ||
         (copy.weight == 0 && old->weight != 0))
       Note(*old, to.Deregister(service, *old));
     return sent;
   }
 
-  // A console saves all metadata of an edited copy as the operator's. The mark then sticks to the
-  // address, and a real instance that moves there looks like a copy. So one that we did not make
-  // loses the operator's mark first, and goes only if it still has a mark of its own.
+  // Removes a copy without an original. A console saves all metadata of an edited copy as the
+  // operator's, so a real instance at that address can look like a copy. Unless the last round
+  // wanted the copy, first delete the operator's marks, and remove only what is still marked.
   absl::Status Drop(const Instance& copy) const {
     if (!IsCopyFrom(source, copy)) {
       outcome.left_alone += copy.ephemeral ? 0 : 1;
@@ -221,7 +223,8 @@ struct Copier : CopyTask {
     }
     ++outcome.changes;
     KnownAddress& address = Known(copy);
-    // Nacos gets the switch only now that the instance may be moving.
+    // The original is gone, and its provider may be moving here. Switch the address off, so that
+    // the provider arrives offline. In Datum, Keep has usually done so already.
     if (address.was_wanted && address.arrives_offline && !address.is_switched_off)
       address.is_switched_off = to.Override(service, copy, std::nullopt, false).ok();
     const int rounds = address.was_wanted ? 0 : address.orphan_rounds + 1;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// copier.h: gives one side of a mirror the copies of one service.
+// copier.h: one round of `datumctl nacos mirror` for one service on one side (Nacos or Datum). It
+// creates, renews and removes the copies of the other side's instances, which are the originals.
 //
 // Threads: one for each service.
 
@@ -24,23 +25,24 @@ struct KnownAddress {
   base::TimePoint seen_at;
   // The last round has wanted a copy here.
   bool was_wanted = false;
-  // For how many rounds a copy has had no original, another weight than the original, or other
-  // metadata than it has got.
+  // For how many rounds the copy has had no original, a weight that differs from the original's, or
+  // metadata that the mirror has not sent.
   int orphan_rounds = 0;
   int other_weight_rounds = 0;
   int edited_rounds = 0;
-  // The weight and metadata that the copy has got last. Its list has the operator's too.
+  // The weight and metadata that the mirror sent last. A list also shows the operator's changes.
   std::optional<std::pair<double, nacos::Metadata>> sent;
-  // Those of the original, until the instance itself arrives.
+  // The original's weight, and whether an operator disabled it. Kept until the provider moves here.
   std::optional<double> weight;
   bool arrives_offline = false;
-  // An operator's switch on this side is off because of the instance.
+  // The mirror has disabled this address, as an operator would, because the original is offline.
   bool is_switched_off = false;
-  // The instance was registered on both sides, and offline on this one. That switch is not ours.
+  // The instance was on both sides, and offline here. The mirror did not set that switch.
   bool has_own_switch = false;
   // The last round has made the first copy here, or has put it online.
   bool is_new = false;
-  // Two sources may have the address. Their mirrors must not take the copy from each other forever.
+  // This mirror has written the copy. It then yields if another source's mirror replaces the copy,
+  // or both would overwrite each other forever.
   bool was_taken = false;
 };
 using KnownAddresses = std::map<std::string, KnownAddress>;
@@ -54,9 +56,9 @@ struct RoundPlan {
       std::swap((*steps)[i], (*steps)[random.Below(i + 1)]);
   }
 
-  // Also renews the copies, and sends those again that are listed otherwise.
+  // This round also renews the copies, and sends a copy again if the list shows other values.
   bool beats = false;
-  // Otherwise a limit of requests would refuse the same changes in each round.
+  // The order is random, or a limit of requests would refuse the same changes in each round.
   bool shuffles = false;
 };
 
@@ -76,7 +78,8 @@ struct CopyTask {
   CopyOutcome& outcome;
 };
 
-// Without `is_whole`, copies without an original stay. Returns the number of copies.
+// `is_whole` is false if `originals` may be incomplete, and copies without an original then stay.
+// `present` is the list of `task.to`. Returns the number of copies.
 size_t CopyInstances(const CopyTask& task, const std::vector<Registry::Instance>& originals,
                      bool is_whole, const std::vector<Registry::Instance>& present);
 

@@ -21,7 +21,7 @@ using Instance = Registry::Instance;
 using Listed = absl::StatusOr<std::vector<Instance>>;
 
 constexpr size_t kMirrorThreads = 16;
-// An operator's change outlasts its instance for so long.
+// The mirror remembers an operator's change for so long after it has last seen the address.
 constexpr base::Duration kMoveTime = std::chrono::seconds(90);
 
 void ForgetOld(MirrorMemory* memory) {
@@ -34,7 +34,7 @@ void ForgetOld(MirrorMemory* memory) {
                 [](const auto& one) { return one.second[0].empty() && one.second[1].empty(); });
 }
 
-// `is_up`: a side that hangs must not cost its timeout for each service.
+// `is_up` is cleared for a side that does not answer, so that later services skip its timeout.
 MirrorRound MirrorService(const std::array<Registry*, 2>& sides,
                           std::array<std::atomic<bool>, 2>* is_up, const std::string& service,
                           RoundPlan plan, std::array<KnownAddresses, 2>* known) {
@@ -80,7 +80,7 @@ MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
       order.push_back(service);
       continue;
     }
-    // Version 1 drops the blank, so two services would remove each other's copies.
+    // Version 1 of the API drops the blank, so two services would remove each other's copies.
     all.failures.push_back(absl::InvalidArgumentError(
         base::Quoted(service) + ": a service whose name ends with a blank cannot be copied"));
   }

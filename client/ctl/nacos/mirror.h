@@ -19,7 +19,7 @@
 
 namespace client {
 
-// By service and side. It may start empty.
+// What earlier rounds have seen, by service and side. It may start empty.
 using MirrorMemory = std::map<std::string, std::array<KnownAddresses, 2>>;
 
 struct MirrorRound : CopyOutcome {
@@ -27,7 +27,7 @@ struct MirrorRound : CopyOutcome {
   std::array<size_t, 2> copies{};
 };
 
-// The copies need beats every 10 s or so.
+// Runs one round for all services of `groups`. Set `plan.beats` about every 10 s, or copies expire.
 MirrorRound MirrorOnce(const std::array<Registry*, 2>& sides,
                        const std::vector<std::string>& groups, RoundPlan plan,
                        MirrorMemory* memory);

@@ -19,7 +19,7 @@ struct GrantArguments {
   std::string role;
   std::string right;
   std::string namespace_id = "public";
-  // Each is empty for all.
+  // An empty filter matches everything.
   std::string group;
   std::string data_id;
   std::string service;
@@ -58,7 +58,7 @@ absl::StatusOr<std::vector<authpb::Permission>> NacosPermissions(const GrantArgu
   return permissions;
 }
 
-// One of two is enough, so that a command that was interrupted can be repeated.
+// Succeeds if the role had any of the permissions, so that an interrupted command can be repeated.
 absl::Status RevokeEach(const Client& client, const std::string& role,
                         const std::vector<authpb::Permission>& permissions) {
   size_t missing = 0;

@@ -29,22 +29,23 @@ struct NacosServer {
   std::string ca_file;
   absl::Duration timeout = absl::Seconds(5);
   bool may_use_proxy = true;
-  // If /nacos is not found. A gateway's front page may pass for Nacos, so only a single run may.
+  // Tries the root path if /nacos is not found. A gateway's front page may pass for Nacos there, so
+  // the long-running mirror does not set this.
   bool may_try_root = false;
 
   // Splits a `user` of the form NAME:PASSWORD, or asks for the password.
   absl::Status CompleteUser();
 };
 
-// Empty for a URL that a NacosServer can have.
+// Says why `url` cannot be in NacosServer::urls. Empty if the URL is fine.
 std::string ProblemOfNacosUrl(const std::string& url);
 
 class NacosHttp {
  public:
   struct Route {
-    // With its query.
+    // The path includes the query.
     std::string path;
-    // The one to try if Nacos lacks the first. May be empty.
+    // The path to try if Nacos lacks `path`. May be empty.
     std::string v3_path;
     std::string method = "GET";
     std::string form;
@@ -53,7 +54,7 @@ class NacosHttp {
   explicit NacosHttp(NacosServer server) : server_(std::move(server)), http_(server_.ca_file) {}
 
   const std::string& name() const { return server_.name; }
-  // Returns the body. `status` gets that of the last answer.
+  // Returns the body. `status` gets the HTTP status of the last answer.
   absl::StatusOr<std::string> Call(const Route& route, int* status);
   // True for a minute after the server has failed. A restarted Nacos has empty lists at first.
   bool Recovers() const { return base::SystemClock().Now() < recovered_at_.load(); }
@@ -68,7 +69,7 @@ class NacosHttp {
   const NacosServer server_;
   http_client::Client http_;
   std::atomic<size_t> url_ = 0;
-  // Null until a call has worked.
+  // The context path, "/nacos" or "". Null until a call has succeeded.
   std::atomic<const char*> context_ = nullptr;
   std::atomic<base::TimePoint> recovered_at_ = base::TimePoint::min();
   std::mutex mutex_;

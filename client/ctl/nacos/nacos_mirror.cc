@@ -41,7 +41,7 @@ std::string SourceOfUrl(const std::string& url) {
   return std::string(absl::StripSuffix(absl::StripSuffix(rest, "/"), "/nacos"));
 }
 
-// Prints the lines of this round that are not in `shown`, which has those of the last one.
+// Prints the lines of this round that are not in `shown`, which has the last round's lines.
 void ShowNews(const MirrorRound& round, std::set<std::string>* shown) {
   std::vector<std::string> lines;
   lines.reserve(round.failures.size());
@@ -56,7 +56,7 @@ void ShowNews(const MirrorRound& round, std::set<std::string>* shown) {
   const std::set<std::string> earlier = std::exchange(*shown, {});
   size_t printed = 0;
   for (const std::string& line : lines) {
-    // A warning says how long the call took, which is no news.
+    // Two warnings that differ only in the duration of the call count as equal.
     const std::string news = line.substr(0, line.find(" after "));
     if (!earlier.contains(news) && printed == kNewsOfRoundMax) continue;
     if (!shown->insert(news).second || earlier.contains(news)) continue;

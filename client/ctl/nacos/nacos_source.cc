@@ -32,7 +32,8 @@ bool IsChosen(const NacosArguments& wanted, const nacos::ConfigId& id) {
 
 absl::Status AddArchive(const NacosArguments& wanted, const std::string& zip,
                         const RunningNacos::Namespace& into, NacosSource* import) {
-  // A file can be mended, but Nacos refuses to delete a configuration with an illegal name.
+  // An illegal name is an error in a file, which the user can mend. From a running Nacos it is only
+  // reported, because Nacos refuses to delete such a configuration.
   ASSIGN_OR_RETURN(auto configs,
                    nacos::ReadArchive(zip, into.id, import->running ? &import->gaps : nullptr));
   for (nacos::ArchivedConfig& config : configs) {
@@ -108,7 +109,7 @@ absl::Status AddWithDetails(nacos::ArchivedConfig config, NacosSource* import) {
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(details.status());
-  // A key fits only its own content.
+  // An encryption key fits only the content that it came with.
   if (details->md5 != base::Md5Hex(config.content))
     return absl::AbortedError(key + " has changed in Nacos during the import");
   if (!details->meta.encrypted_data_key.empty() && !details->stored_md5.empty() &&

@@ -24,23 +24,23 @@ struct NacosArguments {
   std::string source;
   std::string namespace_id = "public";
   bool all_namespaces = false;
-  // Each is empty for all.
+  // An empty filter matches everything.
   std::string group;
   std::string data_id;
   std::string policy = "abort";
-  // Earlier releases have imported past the proxy of the environment.
+  // The import ignores the environment's proxy, as earlier releases did.
   NacosServer nacos = {.timeout = absl::Seconds(60), .may_use_proxy = false, .may_try_root = true};
 };
 
 struct NacosSource {
   static absl::StatusOr<NacosSource> Read(const NacosArguments& wanted);
 
-  // The md5 of each chosen configuration, by key. A running Nacos is asked again, and by its list,
-  // so that a gap in its export shows too.
+  // The md5 of each chosen configuration, by key. The values come from a running Nacos's list, so
+  // that a configuration that its export lacks is noticed too.
   absl::StatusOr<std::map<std::string, std::string>> Md5sNow(const NacosArguments& wanted) const;
 
   std::vector<nacos::ArchivedConfig> configs;
-  // Their values by key. The default namespace has no key.
+  // The datums of the namespaces, by key. The default namespace has no key.
   std::map<std::string, std::string> namespaces;
   size_t content_bytes = 0;
   // What is not copied, each with its reason.

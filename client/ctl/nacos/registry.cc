@@ -32,7 +32,7 @@ void AddInstances(const Json& hosts, std::vector<Registry::Instance>* instances,
     nacos::Metadata& metadata = instances->emplace_back(*std::move(instance)).metadata;
     if (host["disabledItself"].text == "true" && !metadata.contains(kCopyMark))
       metadata[kOfflineMark] = kByItself;
-    // They would be listed again once this instance has left.
+    // Datum lists hidden copies again once this instance has left, so the mirror must know them.
     AddInstances(host["hiddenCopies"], instances, left_out);
   }
 }
@@ -45,7 +45,7 @@ http_client::Query AddressOf(const std::string& service, const Registry::Instanc
           {"ephemeral", instance.ephemeral ? "true" : "false"}};
 }
 
-// Nacos ignores the further parameter.
+// Adds onlyCopy, so that Datum leaves a real persistent instance alone. Nacos ignores it.
 http_client::Query AddressOfCopy(const std::string& service, const Registry::Instance& copy) {
   http_client::Query query = AddressOf(service, copy);
   if (!copy.ephemeral) query[nacos::kOnlyCopyName] = "true";
@@ -153,7 +153,7 @@ absl::StatusOr<std::vector<Registry::Instance>> Registry::Instances(
   auto all = AllInstances(service, left_out);
   // A cluster may just have lost its last instance.
   if (is_v3_) return absl::IsNotFound(all.status()) ? AllInstances(service, left_out) : all;
-  // The other list lacks offline instances, so a passing failure must not lead to it.
+  // The list for clients lacks offline instances, so do not use it after a transient failure.
   if (all.ok() ? !all->empty()
                : absl::IsUnavailable(all.status()) || absl::IsResourceExhausted(all.status()))
     return all;

@@ -21,8 +21,8 @@
 
 namespace client {
 
-// In the metadata, it tells the copy of an offline instance from a copy that an operator has taken
-// offline. Its value is kByItself if Datum says that no operator has done so. Nacos does not tell.
+// This entry of the metadata marks the copy of an offline instance, as opposed to a copy that an
+// operator has disabled. Its value is kByItself if Datum says that the instance disabled itself.
 inline constexpr char kOfflineMark[] = "datum.mirror.offline";
 inline constexpr char kByItself[] = "itself";
 using nacos::kCopyMark;
@@ -42,24 +42,24 @@ class Registry {
 
   const std::string& source() const { return source_; }
 
-  // Each as GROUP@@NAME. It finds out the version, so no other call may run meanwhile.
+  // Returns names like GROUP@@NAME. It detects the API's version, so no other call may overlap.
   absl::StatusOr<std::set<std::string>> Services(const std::string& group);
-  // Lacks the disabled ones if the server has no list for operators. Also lacks those that Datum
-  // would refuse, and adds their errors to `left_out`.
+  // The result lacks disabled instances if the server has no list for operators. It also lacks
+  // instances that Datum would refuse, whose errors go to `left_out`.
   absl::StatusOr<std::vector<Instance>> Instances(const std::string& service,
                                                   std::vector<absl::Status>* left_out);
 
-  // Finds a disabled one too. Errors: also NotFound.
+  // Finds a disabled instance too. Errors: also NotFound.
   absl::Status Find(const std::string& service, const Instance& instance);
 
-  // Only there can an override be ended. In Nacos, it hides the instance's own values from then on.
+  // Only Datum can end an override. In Nacos, it hides the instance's own values from then on.
   bool is_datum() const { return http_.name() != "Nacos"; }
   bool Recovers() const { return http_.Recovers(); }
   // These three are for copies.
   absl::Status Register(const std::string& service, const Instance& instance);
   absl::Status Beat(const std::string& service, const Instance& instance);
   absl::Status Deregister(const std::string& service, const Instance& instance);
-  // As an operator.
+  // Sets the weight or the offline switch, as an operator does.
   absl::Status Override(const std::string& service, const Instance& instance,
                         std::optional<double> weight, std::optional<bool> enabled);
   // Only the names in `metadata` count.

@@ -81,7 +81,7 @@ absl::StatusOr<std::string> RunningNacos::Export(const std::string& namespace_id
   const std::string v3 = "/v3/admin/cs/config/export?" + NamesInV3(all) + ids;
   auto zip = Call("/v1/cs/configs?exportV2=true&" + NamesInV1(all) + ids, v3);
   if (!absl::IsFailedPrecondition(zip.status())) return zip;
-  // Up to 1.4.1, and in 2.0.0, that was a read without a name.
+  // Nacos up to 1.4.1, and 2.0.0, lack exportV2, and take the call for a read without a name.
   return Call("/v1/cs/configs?export=true&" + NamesInV1(all) + ids, v3);
 }
 
@@ -89,7 +89,8 @@ absl::StatusOr<std::vector<RunningNacos::Config>> RunningNacos::List(
     const std::string& namespace_id, const std::string& group) {
   const ConfigId all = {namespace_id, group, ""};
   std::vector<Config> configs;
-  // A page has the contents, so it may be too large. Each size divides the ones before it.
+  // A page has the contents, so it may be too large. Each smaller size divides the earlier sizes,
+  // so the page number stays exact.
   for (size_t size = 100;;) {
     const std::string page =
         absl::StrCat("search=accurate&pageNo=", configs.size() / size + 1, "&pageSize=", size, "&");
@@ -127,7 +128,7 @@ absl::StatusOr<bool> RunningNacos::HasBeta(const ConfigId& id) {
   const auto body = http_.Call(
       {"/v1/cs/configs?beta=true&" + NamesInV1(id), "/v3/admin/cs/config/beta?" + NamesInV3(id)},
       &status);
-  // Nacos 3 answers with an error if there is none. The statuses above 501 are a gateway's.
+  // Nacos 3 answers with an error if there is no beta. A status above 501 comes from a gateway.
   if (absl::IsFailedPrecondition(body.status()) && status <= 501) return false;
   RETURN_IF_ERROR(body.status());
   return !JsonOf(*body)["data"].children.empty();

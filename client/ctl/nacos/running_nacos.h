@@ -35,9 +35,9 @@ class RunningNacos {
     nacos::ConfigId id;
     // Nacos's `id`.
     std::string number;
-    // Of the content in the answer. Empty if that has none.
+    // The md5 of the content in the answer. Empty if the answer has no content.
     std::string md5;
-    // Of the content in the database. It is another if a plugin of the server has decrypted it.
+    // The md5 in Nacos's database. It differs if a plugin of the server has decrypted the content.
     std::string stored_md5;
     nacos::Meta meta;
   };
@@ -45,10 +45,10 @@ class RunningNacos {
   explicit RunningNacos(NacosServer server) : http_(std::move(server)) {}
 
   absl::StatusOr<std::vector<Namespace>> Namespaces();
-  // Returns the zip file. `group`, and `numbers` with commas between them, are empty for all.
+  // Returns the zip file. `numbers` are separated by commas. An empty filter matches everything.
   absl::StatusOr<std::string> Export(const std::string& namespace_id, const std::string& group,
                                      const std::string& numbers);
-  // Up to 500,000.
+  // Fails for more than 500,000 configurations.
   absl::StatusOr<std::vector<Config>> List(const std::string& namespace_id,
                                            const std::string& group);
   absl::StatusOr<Config> Show(const nacos::ConfigId& id);

@@ -26,7 +26,7 @@ std::string OldNameOf(const ConfigId& id) {
   return absl::StrCat(id.group, ".", data_id, ".app");
 }
 
-// By OldNameOf.
+// Parses kOldMetadataFile. The map's keys are results of OldNameOf.
 absl::StatusOr<std::map<std::string, std::string>> ReadApplications(const std::string& text) {
   std::map<std::string, std::string> applications;
   for (const absl::string_view line :
@@ -41,7 +41,7 @@ absl::StatusOr<std::map<std::string, std::string>> ReadApplications(const std::s
   return applications;
 }
 
-// The old form has no types. Empty if the ending tells none.
+// Guesses a type, which the old form lacks, from the file's extension. Empty if that is unknown.
 std::string TypeByEnding(const std::string& data_id) {
   const size_t dot = data_id.rfind('.');
   const std::string ending = dot == data_id.npos ? "" : data_id.substr(dot + 1);
@@ -54,17 +54,17 @@ std::string_view LastPart(std::string_view path) { return path.substr(path.rfind
 bool IsMetadata(std::string_view name) { return name == kMetadataFile || name == kOldMetadataFile; }
 
 // What the Finder and the Explorer leave in folders.
-bool IsLitter(std::string_view path) {
+bool IsSystemFile(std::string_view path) {
   const std::string_view name = LastPart(path);
   return path.starts_with("__MACOSX/") || name.starts_with("._") || name == ".DS_Store" ||
          name == "Thumbs.db" || name == "desktop.ini";
 }
 
-// Who packs a folder, and not its files, gets its name before each path. Empty if there is none.
+// A zip of a whole folder has the folder's name before each path. Returns that name, or "".
 std::string EnclosingFolder(const ZipFiles& files) {
   std::string folder;
   for (const auto& [path, content] : files) {
-    if (IsLitter(path)) continue;
+    if (IsSystemFile(path)) continue;
     if (std::ranges::count(path, '/') != (IsMetadata(LastPart(path)) ? 1 : 2)) return "";
     if (folder.empty()) folder = path.substr(0, path.find('/') + 1);
     if (!path.starts_with(folder)) return "";
@@ -112,7 +112,7 @@ absl::StatusOr<std::vector<ArchivedConfig>> ReadArchive(std::string_view zip,
   for (auto& [whole_path, content] : files) {
     const std::string path = whole_path.substr(whole_path.starts_with(folder) ? folder.size() : 0);
     auto entry = listed.extract(path);
-    if (entry.empty() && IsLitter(whole_path)) continue;
+    if (entry.empty() && IsSystemFile(whole_path)) continue;
     absl::StatusOr<ArchivedConfig> read = ConfigOf(tenant, path, std::move(content));
     if (!read.ok() && left_out != nullptr) {
       left_out->emplace_back(read.status().message());
@@ -142,7 +142,7 @@ absl::StatusOr<std::string> WriteArchive(std::vector<ArchivedConfig> configs, Ar
   std::string applications;
   for (ArchivedConfig& config : configs) {
     const std::string path = config.id.group + "/" + config.id.data_id;
-    if (form == ArchiveForm::kOld && IsLitter(path)) {
+    if (form == ArchiveForm::kOld && IsSystemFile(path)) {
       return BadFile(path, "would be left out by an import. Use exportV2");
     }
     const std::string& application = config.meta.app_name;

@@ -18,7 +18,7 @@
 
 namespace nacos {
 
-// With their metadata, so many fit into one revision.
+// This many configurations fit into one revision, together with their metadata.
 inline constexpr size_t kArchivedConfigsMax = 20'000;
 
 struct ArchivedConfig {
@@ -47,8 +47,8 @@ absl::StatusOr<std::string> WriteArchive(std::vector<ArchivedConfig> configs, Ar
 // Clients encrypt such a configuration. Nacos's export lacks the key that they need to decrypt it.
 inline bool IsEncrypted(const ConfigId& id) { return id.data_id.starts_with("cipher-"); }
 
-// The value of the key "+meta" after an import. What the archive lacks stays as it is, except that
-// an encrypted key ends with its content.
+// The value of the key "+meta" after an import. Fields that the archive lacks keep their values,
+// except that a new content drops the old encryption key.
 std::string MetaAfterImport(const Meta& imported, std::string_view present_value,
                             bool is_same_content);
 

@@ -34,8 +34,8 @@ std::string TextOfScalar(const YamlEvent& event) {
   return is_binary && absl::Base64Unescape(text, &decoded) ? base::AsUtf8(decoded) : text;
 }
 
-// Follows the one shape that the file has. So aliases and deep nesting cost nothing: they end it.
-// ParseYaml builds a tree, and its limits are too low for thousands of configurations.
+// Accepts only the file's one shape, so an alias or deep nesting ends the parse at once. ParseYaml
+// builds a tree, and its limits are too low for thousands of configurations.
 struct MetadataParser {
   static constexpr char kWrongShape[] = "it must have only `metadata`, a list of mappings of texts";
   static constexpr std::array kFrame = {YamlEvent::kDocument, YamlEvent::kMapping,
@@ -47,9 +47,9 @@ struct MetadataParser {
   std::string Take(const YamlEvent& event) {
     if (event.kind == YamlEvent::kOther) return "";
     if (!is_in_entry) {
-      is_in_entry = place == kInList && event.kind == YamlEvent::kMapping;
-      const bool fits = is_in_entry || (place < kFrame.size() && event.kind == kFrame[place]);
-      if (!is_in_entry) ++place;
+      is_in_entry = position == kInList && event.kind == YamlEvent::kMapping;
+      const bool fits = is_in_entry || (position < kFrame.size() && event.kind == kFrame[position]);
+      if (!is_in_entry) ++position;
       return fits && (event.kind != YamlEvent::kScalar || event.value == "metadata") ? ""
                                                                                      : kWrongShape;
     }
@@ -76,7 +76,7 @@ struct MetadataParser {
     return is_new ? "" : base::Printable(entry->first) + " is listed twice";
   }
 
-  size_t place = 0;
+  size_t position = 0;
   bool is_in_entry = false;
   std::vector<std::string> texts;
   MetaByPath metadata;
@@ -110,7 +110,7 @@ absl::StatusOr<MetaByPath> ReadMetadata(std::string_view yaml, size_t entries_ma
       found.reason = absl::StrCat("it lists more than ", entries_max, " configurations");
     return found.reason.empty();
   });
-  if (parser.place == 0) found.reason = MetadataParser::kWrongShape;
+  if (parser.position == 0) found.reason = MetadataParser::kWrongShape;
   if (broken) found = {.line = broken->line, .reason = "not valid YAML: " + broken->reason};
   if (found.reason.empty()) return std::move(parser.metadata);
   return absl::InvalidArgumentError(

@@ -46,7 +46,7 @@ bool IsPackedTooWell(size_t unpacked_bytes, size_t zip_bytes) {
   return unpacked_bytes > std::max(kBytesOfAnyRatio, zip_bytes * kZipRatioMax);
 }
 
-// libzip allocates memory for all entries before it tells their number. Each has this signature.
+// Counts the signatures of entries, because libzip allocates all entries before it counts them.
 size_t EntriesAtMost(std::string_view zip) {
   constexpr std::string_view kSignature = "PK\x01\x02";
   size_t count = 0;
@@ -54,9 +54,8 @@ size_t EntriesAtMost(std::string_view zip) {
   return count;
 }
 
-// No CRC covers a name, but each is in the archive twice: before its data, and in the directory.
-// This returns the former. ZIP_CHECKCONS would compare them, but also fields that writers differ
-// in.
+// Returns the names in the entries' local headers. No CRC covers a name, so Unzip compares these
+// with the central directory. ZIP_CHECKCONS would also compare fields in which zip tools differ.
 std::set<std::string_view> NamesBeforeData(std::string_view zip) {
   constexpr std::string_view kSignature = "PK\x03\x04";
   constexpr size_t kLengthAt = 26;
@@ -205,7 +204,7 @@ absl::StatusOr<std::string> Zip(const ZipFiles& files) {
   size_t bytes = 0;
   for (const auto& [path, content] : files) bytes += content.size();
   RETURN_IF_ERROR(CheckTotals(files.size(), bytes));
-  // libzip writes nothing for an archive without entries. That is only the record at its end.
+  // libzip writes nothing for an empty archive, which consists only of its end record.
   if (files.empty()) return std::string("PK\x05\x06") + std::string(18, '\0');
   ASSIGN_OR_RETURN(std::string zip, Pack(files, ZIP_CM_DEFLATE));
   if (IsPackedTooWell(bytes, zip.size())) {

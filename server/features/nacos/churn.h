@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// churn.h: adds up old versions by their owners, and finds the busiest. An owner is one service or
-// configuration, a group, a namespace, or all of one kind.
+// churn.h: adds up the bytes of old versions by owner, so that Trimmer can trim the busiest owner.
+// An owner is one service or configuration, a group, a namespace, or all of one kind.
 //
 // Threads: one. Memory: bounded, because it forgets quiet owners.
 
@@ -29,7 +29,7 @@ class Churn {
 
   int64_t bytes() const { return bytes_; }
   int64_t BytesOf(const std::string& owner) const;
-  // Goes down to the busiest part, for as long as that has an eighth of all. Empty without bytes.
+  // Descends to the busiest part while that has over an eighth of all bytes. Empty without bytes.
   Owner Busiest() const;
 
  private:

@@ -140,7 +140,7 @@ void Client::SendWith(std::string token, Method method, std::string request,
   const auto call = std::make_shared<InnerCall>(shared_from_this(), method, std::move(token));
   (*handler)(*call, std::move(request),
              [call, done = std::move(done)](absl::Status status, rpc::Answer answer) {
-               // Nacos's clients would take the other code for a failure, and try all members.
+               // After FailedPrecondition, Nacos's clients would try all other members.
                if (absl::IsFailedPrecondition(status) && server::IsReviewRefusal(status)) {
                  status = absl::InvalidArgumentError(status.message());
                }
@@ -151,7 +151,7 @@ void Client::SendWith(std::string token, Method method, std::string request,
 std::string AddressOfPeer(const std::string& peer) {
   const std::string host = peer.substr(0, peer.rfind(':'));
   std::string address = host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-  // A socket for both families reports IPv4 clients so.
+  // A dual-stack socket reports an IPv4 client with this prefix.
   if (address.starts_with("::ffff:")) address.erase(0, address.rfind(':') + 1);
   return address;
 }

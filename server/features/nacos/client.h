@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// client.h: the sender of one Nacos request. The face reaches the data only by calling Datum's own
-// methods in its name. So identity, rights, limits, audit and metrics are those of any client.
+// client.h: the sender of one Nacos request. Handlers reach the data by calling Datum's own methods
+// in the sender's name. So identity, rights, limits, audit and metrics work as for any client.
 //
 // Threads: any. Errors: those of the methods.
 
@@ -43,8 +43,8 @@ inline constexpr char kWatchersMethod[] = "/datum.console.Console/Watchers";
 // A larger request is decoded by Backend::run_long.
 inline constexpr size_t kQuickRequestBytes = 32 << 10;
 
-// The tokens for clients that send their password with each request. A check of a password takes
-// tens of milliseconds. A new password ends the token, and so the entry.
+// Caches tokens for clients that send their password with each request, because a check of a
+// password takes tens of milliseconds. A new password ends the token, and so the entry.
 class KnownPasswords {
  public:
   std::optional<std::string> TokenOf(const std::string& user, const std::string& password) const;
@@ -60,7 +60,7 @@ class KnownPasswords {
 
 class ConfigCache;
 
-// What the parts of the face need of the server.
+// What the parts of the frontend need from the server.
 struct Backend {
   const rpc::Registry* methods = nullptr;
   const base::Clock* clock = nullptr;
@@ -76,18 +76,19 @@ struct Backend {
   // Runs a job that may call Client::Ask. Returns false if too many wait.
   std::function<bool(std::function<void()> job)> run_blocking;
   Tickets tickets;
-  // Grows with each change of a configuration: after reads can see it, and before they must.
+  // Counts the changes of configurations. It grows after a change has become visible, and before a
+  // linearizable read can have waited for the change.
   std::function<uint64_t()> config_changes;
   ConfigCache* configs = nullptr;
   // See Trimmer::AwaitRoom.
   std::function<void(std::function<void()> write)> await_room;
 };
 
-// What a write may take. See Quota::MarginAdmits.
+// Whether a write may use the margin above the quota. See Quota::MarginAdmits.
 enum class Room {
   kQuota,
   kWithMargin,
-  // It also passes the limits of requests, because the lease of an instance does not wait.
+  // Uses the margin, and is exempt from limits of requests: an instance would expire meanwhile.
   kUncounted,
 };
 
@@ -114,7 +115,7 @@ class Client : public std::enable_shared_from_this<Client> {
          });
   }
 
-  // Call, but it waits. Only for jobs of Backend::run_blocking.
+  // Like Call, but blocks until the answer comes. Only for jobs of Backend::run_blocking.
   template <typename Response>
   absl::StatusOr<Response> Ask(const char* method, const google::protobuf::MessageLite& request,
                                Room room = Room::kQuota) const {
@@ -139,8 +140,8 @@ class Client : public std::enable_shared_from_this<Client> {
   const std::string& peer() const { return peer_; }
   // The peer without its port.
   std::string address() const;
-  // Claim on it what is kept for the client (rpc/client_memory.h). There is one for each
-  // connection.
+  // The connection's account, on which to claim memory that is kept for the client
+  // (rpc/client_memory.h).
   const std::shared_ptr<rpc::MemoryAccount>& account() const { return account_; }
 
  private:
@@ -171,7 +172,7 @@ std::string AddressOfPeer(const std::string& peer);
 
 // True if the error is about the client's identity or rights. Nacos's status is then 403.
 bool IsRefusal(const absl::Status& status);
-// True if a new log-in may mend it.
+// True if a new log-in may mend the error.
 bool IsRefusalOfToken(const absl::Status& status);
 // The message of an error. A refusal gets Nacos's words, because some clients act on them.
 std::string MessageFor(const absl::Status& error);

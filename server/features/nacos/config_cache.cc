@@ -10,7 +10,7 @@
 namespace nacos {
 namespace {
 
-// A Range bounds the memory of larger answers.
+// A larger configuration is read by a full Range each time, which bounds the memory of answers.
 constexpr size_t kCachedBytesMax = 32 << 10;
 constexpr size_t kCachedOverhead = 384;
 
@@ -73,7 +73,7 @@ void ConfigCache::Grow(Entry* entry, size_t bytes) {
   entry->bytes += bytes;
   bytes_ += bytes;
   if (bytes_ <= bytes_max_) return;
-  // Each second entry goes. An order of use would cost each read.
+  // Evicts every other entry, because keeping an order of use would slow each read.
   bool goes = true;
   for (auto next = entries_.begin(); next != entries_.end(); goes = !goes) {
     const auto one = next++;

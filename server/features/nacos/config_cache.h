@@ -28,12 +28,12 @@ class ConfigCache {
 
   void Read(const Client& client, const ConfigId& id, Client::Done<StoredRef> done);
 
-  // For the apply thread, before a read can have waited for the change.
+  // The apply thread calls these before a linearizable read can have waited for the change.
   void Outdate(std::string_view key);
   void OutdateAll();
 
  private:
-  // It is made before its Range begins, so it hears of each change that the Range misses.
+  // An entry is made before its Range begins, so each change that the Range misses outdates it.
   struct Entry {
     // Set once, under mutex_.
     StoredRef stored;

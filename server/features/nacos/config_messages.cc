@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/features/nacos/configs.h"
-#include "server/features/nacos/grpc_face.h"
+#include "server/features/nacos/grpc_routes.h"
 
 namespace nacos {
 namespace {

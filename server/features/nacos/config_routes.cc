@@ -88,7 +88,7 @@ absl::StatusOr<ConfigId> ConfigToChange(const HttpRequest& request) {
 void PublishConfig(const Request& request) {
   absl::StatusOr<ConfigId> id = ConfigToChange(*request);
   if (!id.ok()) return request->Answer(id.status());
-  // Nacos takes casMd5 only as a header, and ignores the parameter. Its sender wants the check.
+  // Nacos ignores casMd5 as a parameter. Datum takes it too, because its sender wants the check.
   const auto field = [&request](const char* name) {
     const std::string& parameter = (*request)[name];
     const std::string_view wanted = name;
@@ -144,8 +144,8 @@ absl::StatusOr<HttpAnswer> WhoListens(const HttpRequest& request) {
 
 void LogIn(const Request& request, std::chrono::seconds token_ttl) {
   request->client().LogIn([request, token_ttl](const absl::StatusOr<std::string>& token) {
-    // A client that has a password works while authentication is off, as with Nacos. It must ask
-    // again soon, because that may change.
+    // A client that has a password works while authentication is off, as with Nacos. It must log in
+    // again soon, because authentication may be turned on.
     constexpr int64_t kSecondsWhileOff = 10;
     const bool is_off = token.status() == server::ErrorStatus(server::WireError::kAuthNotEnabled);
     if (!token.ok() && !is_off) return request->Answer(token.status());
@@ -183,7 +183,7 @@ void AddConfigRoutes(Listening* listening, std::chrono::seconds token_ttl, HttpR
        {"/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login"}) {
     routes->Add("POST " + path, [token_ttl](const Request& request) { LogIn(request, token_ttl); });
   }
-  // A member that cannot serve refuses all requests except that for liveness.
+  // These are constant: HttpRoutes::Open refuses all but liveness while the member cannot serve.
   const auto add_probe = [routes](const std::string& path, const HttpAnswer& answer) {
     routes->Add("GET /nacos" + path, [answer](const Request& request) { request->Answer(answer); });
   };

@@ -6,7 +6,7 @@
 
 #include <chrono>
 
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 #include "server/features/nacos/listening.h"
 
 namespace nacos {

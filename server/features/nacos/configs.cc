@@ -117,14 +117,14 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
   }
 
   void AddMeta(const Stored& stored, TxnRequest* txn) const {
-    // As in Nacos, a publish without these two keeps them, and clears the others.
+    // As in Nacos, a publish keeps the application and tags that it omits, and clears other fields.
     Meta meta = wanted_.meta;
     if (meta.app_name.empty() && !wanted_.names_application) meta.app_name = stored.meta.app_name;
     if (meta.tags.empty() && !wanted_.names_tags) meta.tags = stored.meta.tags;
     const std::string key = key_ + kMetaSuffix;
     std::string encoded = meta.Encode();
-    // The last writer wins, so a publish must not fail because of others. In the end it keeps
-    // the two as it has just read them, which is all that Nacos ever does.
+    // A plain publish must not fail because of other writers. So later attempts stop comparing, and
+    // keep the application and tags as they were just read, as Nacos always does.
     if (attempts_ < kAttemptsThatCompareMeta) {
       RequireRevision(key, stored.meta_revision, txn);
       if (encoded == stored.meta.Encode()) return;

@@ -21,10 +21,10 @@ namespace nacos {
 
 using StatusDone = std::function<void(const absl::Status& status)>;
 
-// Of a write that compares a revision. An attempt fails only because another writer has succeeded.
+// Limits the attempts of a compare-and-set. An attempt fails only if another writer has succeeded.
 inline constexpr int kAttemptsMax = 20;
 
-// 0: the key must not exist.
+// Adds a compare of the key's mod_revision. With 0, the key must not exist.
 void RequireRevision(const std::string& key, int64_t revision, etcdserverpb::TxnRequest* txn);
 
 struct Publication {
@@ -37,20 +37,20 @@ struct Publication {
   // If not empty, the release must have this md5, or not exist.
   std::string cas_md5;
   Meta meta;
-  // Either makes it a gray release.
+  // Either field makes this a gray release, which only some clients get.
   std::string beta_ips;
   std::string tag;
-  // An empty one then clears the stored one.
+  // The request has the parameter, so an empty value clears the stored value.
   bool names_application = false;
   bool names_tags = false;
 };
 
-// A write that ignored such a rule would change the formal release for all clients.
+// Refuses a custom gray rule. Ignoring it would change the formal release for all clients.
 // Errors: Unimplemented.
 absl::Status CheckNoGrayRule(const std::function<std::string(const char* name)>& field);
 
 void ReadConfig(const Client& client, const ConfigId& id, Client::Done<StoredRef> done);
-// Errors: InvalidArgument; Aborted if the md5 is another.
+// Errors: InvalidArgument; Aborted if `cas_md5` does not match.
 void Publish(const Client& client, Publication publication, StatusDone done);
 // With an empty `suffix`, also removes the companions. `done` learns whether anything was there.
 void Remove(const Client& client, const ConfigId& id, const std::string& suffix,

@@ -21,12 +21,13 @@ std::vector<std::string> TicketSecretsOf(const LocalMember& member) {
   return secrets;
 }
 
-std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls,
-                                         const Tokens* tokens) {
+std::unique_ptr<nacos::Frontend> NacosFrontendOf(LocalMember* member, ClientCalls* calls,
+                                                 const Tokens* tokens) {
   if (member->config.nacos_listen_urls.empty()) return nullptr;
-  // Half, because clients log in again late, and one refusal silences them for a minute.
+  // Clients are told half of a token's lifetime, because they log in again late, and one refusal
+  // silences them for a minute.
   const base::Duration ttl = tokens == nullptr ? std::chrono::minutes(1) : tokens->lifetime() / 2;
-  auto face = std::make_unique<nacos::Face>(nacos::Face::Parts{
+  auto frontend = std::make_unique<nacos::Frontend>(nacos::Frontend::Parts{
       .gate = &calls->gate,
       .state = &member->state,
       .clock = &member->clock,
@@ -42,10 +43,10 @@ std::unique_ptr<nacos::Face> NacosFaceOf(LocalMember* member, ClientCalls* calls
       .probe_networks = member->config.nacos_probe_networks,
       .space = {static_cast<int64_t>(member->config.quota_backend_bytes),
                 !member->config.auto_compaction_retention.empty()}});
-  member->Observe({.on_commit = std::bind_front(&nacos::Face::OnCommit, face.get()),
-                   .on_installed = std::bind_front(&nacos::Face::OnInstalled, face.get())});
-  calls->AddCheck([checked = face.get()] { checked->Check(); });
-  return face;
+  member->Observe({.on_commit = std::bind_front(&nacos::Frontend::OnCommit, frontend.get()),
+                   .on_installed = std::bind_front(&nacos::Frontend::OnInstalled, frontend.get())});
+  calls->AddCheck([checked = frontend.get()] { checked->Check(); });
+  return frontend;
 }
 
 std::vector<std::string> NacosGrpcUrls(const Config& config) {
@@ -61,47 +62,47 @@ std::vector<std::string> NacosGrpcUrls(const Config& config) {
 class NacosFeature final : public Feature {
  public:
   NacosFeature(const FeatureHost& host, FeatureLinks* links)
-      : host_(host), face_(NacosFaceOf(host.member, host.calls, host.tokens)) {
-    if (face_ != nullptr)
-      links->list_listeners = std::bind_front(&nacos::Face::ListListeners, face_.get());
+      : host_(host), frontend_(NacosFrontendOf(host.member, host.calls, host.tokens)) {
+    if (frontend_ != nullptr)
+      links->list_listeners = std::bind_front(&nacos::Frontend::ListListeners, frontend_.get());
   }
 
   void AddPorts(std::vector<rpc::ServerAddress>* addresses) const override {
-    if (face_ == nullptr) return;
+    if (frontend_ == nullptr) return;
     const Config& config = host_.member->config;
     const auto& tls = host_.member->tls.for_clients;
-    for (rpc::ServerAddress& address :
-         AddressesOf(config.nacos_listen_urls, tls, host_.router->ForKnownHosts(face_->http()))) {
+    for (rpc::ServerAddress& address : AddressesOf(
+             config.nacos_listen_urls, tls, host_.router->ForKnownHosts(frontend_->http()))) {
       address.grpc = false;
       addresses->push_back(std::move(address));
     }
     for (rpc::ServerAddress& address : AddressesOf(NacosGrpcUrls(config), tls, nullptr)) {
-      address.registry = &face_->grpc();
+      address.registry = &frontend_->grpc();
       addresses->push_back(std::move(address));
     }
   }
 
   void Start() override {
     const Config& config = host_.member->config;
-    LOG_IF(INFO, face_ != nullptr)
+    LOG_IF(INFO, frontend_ != nullptr)
         << "serving nacos clients http_urls=" << absl::StrJoin(config.nacos_listen_urls, ",")
         << " grpc_urls=" << absl::StrJoin(NacosGrpcUrls(config), ",");
   }
 
   void BeginStop() override {
-    if (face_ != nullptr) face_->BeginStop();
+    if (frontend_ != nullptr) frontend_->BeginStop();
   }
 
   void FinishStop() override {
-    if (face_ != nullptr) face_->FinishStop();
+    if (frontend_ != nullptr) frontend_->FinishStop();
   }
 
-  void WriteMetrics(MetricsPage* page) const override { WriteNacosMetrics(face_.get(), page); }
+  void WriteMetrics(MetricsPage* page) const override { WriteNacosMetrics(frontend_.get(), page); }
 
  private:
   const FeatureHost host_;
   // Null without --nacos-listen-urls.
-  const std::unique_ptr<nacos::Face> face_;
+  const std::unique_ptr<nacos::Frontend> frontend_;
 };
 
 }  // namespace
@@ -110,10 +111,11 @@ std::unique_ptr<Feature> MakeNacosFeature(const FeatureHost& host, FeatureLinks*
   return std::make_unique<NacosFeature>(host, links);
 }
 
-void WriteNacosMetrics(const nacos::Face* face, MetricsPage* page) {
-  const nacos::Face::Counts counts = face != nullptr ? face->counts() : nacos::Face::Counts();
+void WriteNacosMetrics(const nacos::Frontend* frontend, MetricsPage* page) {
+  const nacos::Frontend::Counts counts =
+      frontend != nullptr ? frontend->counts() : nacos::Frontend::Counts();
   MetricsPage::Metric services = page->Gauge("datum_nacos_services", "Nacos's services.");
-  if (face != nullptr) services.Add(static_cast<double>(counts.services));
+  if (frontend != nullptr) services.Add(static_cast<double>(counts.services));
   MetricsPage::Metric instances = page->Gauge(
       "datum_nacos_instances",
       "The instances of all services, by their `state`: healthy, unhealthy or offline.");

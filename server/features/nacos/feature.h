@@ -7,14 +7,14 @@
 #include <memory>
 
 #include "server/features/links.h"
-#include "server/features/nacos/face.h"
+#include "server/features/nacos/frontend.h"
 #include "server/parts/feature.h"
 
 namespace server {
 
 std::unique_ptr<Feature> MakeNacosFeature(const FeatureHost& host, FeatureLinks* links);
 
-// Without `face`, the metrics have no values.
-void WriteNacosMetrics(const nacos::Face* face, MetricsPage* page);
+// Without `frontend`, the metrics have no values.
+void WriteNacosMetrics(const nacos::Frontend* frontend, MetricsPage* page);
 
 }  // namespace server

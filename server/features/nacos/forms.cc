@@ -48,7 +48,7 @@ absl::Status AddForm(const std::string& form, server::Query* parameters) {
   for (const absl::string_view part : absl::StrSplit(form, '&', absl::SkipEmpty())) {
     if (parameters->size() >= kParametersMax) return TooManyParameters();
     server::Query decoded = server::ParseQuery({part.data(), part.size()});
-    // Without its namespace or its addresses, a write would go elsewhere.
+    // Skipping the parameter could send a write to another namespace, or a beta to all clients.
     if (decoded.empty()) {
       const absl::string_view name = part.substr(0, std::min(part.find('='), kNameBytesShown));
       return absl::InvalidArgumentError(

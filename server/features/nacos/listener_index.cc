@@ -26,7 +26,7 @@ size_t HashOf(std::string_view md5) { return std::hash<std::string_view>()(md5);
 }  // namespace
 
 struct Listener::Topic {
-  // Enough to tell a write of the same content from changes that were undone since the last look.
+  // These tell one write of the same content from changes that were undone since the last read.
   struct Versions {
     int64_t created = 0;
     int64_t timestamp = 0;
@@ -71,7 +71,7 @@ struct Listener::Topic {
   }
 
   const std::string key;
-  // On the account of its first listener.
+  // The topic's memory is claimed on the account of its first listener.
   rpc::MemoryClaim memory;
   Stored stored;
   Versions versions;
@@ -178,7 +178,8 @@ absl::Status ListenerIndex::Refresh(const store::View& view, Topic* topic) {
   const std::string md5_before(topic->Md5For({}));
   RETURN_IF_ERROR(topic->Read(view));
   const Topic::Versions& now = topic->versions;
-  // A client may have read what stood between two looks, so each doubt counts as a change.
+  // A client may have read a value that existed only between two reads of the index. So listeners
+  // are told unless the only change was one write of the same content.
   if (now.created != 0 && now.created == before.created && now.timestamp <= before.timestamp + 1 &&
       now.newest_gray == before.newest_gray && now.grays == before.grays &&
       topic->Md5For({}) == md5_before) {
@@ -215,7 +216,7 @@ void ListenerIndex::List(std::string_view topic, int entries_max,
     datum::console::Watcher* const watcher = list->add_watchers();
     DescribeListener(listener->identity_, listener->caller_, watcher);
     watcher->mutable_range()->set_key(known->key);
-    // A write of the same content is not told, so the revision is that of the last look.
+    // Listeners hear of no write of the same content, so report the revision of the last read.
     watcher->set_sent_revision(is_current ? known->revision : 0);
     watcher->set_nacos_md5(std::string(is_current ? md5 : ""));
   }

@@ -2,9 +2,9 @@
 //
 // listener_index.h: who listens to which configuration on this member.
 //
-// A topic is the key of a configuration that somebody listens to. It
-// has the md5 of each release, so a listener is compared without reading the store. Entering and
-// comparing are one step, and changes come in the same queue. So no change falls between them.
+// A topic is a configuration that somebody listens to. The topic has the md5 of each release, so
+// comparing a listener needs no read of the store. Adding and comparing a listener are one step,
+// and changes come in the same queue. So no change falls between the two.
 //
 // Threads: one. Memory: all of it is claimed on the accounts of the clients.
 
@@ -30,13 +30,13 @@ namespace nacos {
 // What a client asks to hear of.
 struct Interest {
   std::string key;
-  // What the client has. Empty: nothing.
+  // The md5 of the content that the client has. Empty if it has none.
   std::string md5;
-  // It has called the default namespace "", and not "public".
+  // The client has called the default namespace "", and not "public".
   bool omits_namespace = false;
 };
 
-// Requires: the key is that of a configuration.
+// Requires: the key belongs to a configuration.
 ConfigId IdOf(const Interest& interest);
 // The topic that a key belongs to. Empty for other keys.
 std::string_view TopicOf(std::string_view key);
@@ -50,7 +50,7 @@ class Listener {
     std::string user_agent;
     Audience audience;
     std::shared_ptr<rpc::MemoryAccount> account;
-    // A long poll ends with its first answer, so it hears only of another md5 than its own.
+    // A long poll ends with its first answer, so it is told only if the md5 differs from its own.
     bool is_poll = false;
   };
 
@@ -60,7 +60,7 @@ class Listener {
 
   // These must not call the index.
   virtual void OnConfig(const Interest& changed) = 0;
-  // It will hear nothing more.
+  // The listener will be told of no more changes.
   virtual void OnEnd(const absl::Status& why) = 0;
 
   const Identity& identity() const { return identity_; }
@@ -80,7 +80,7 @@ class Listener {
   const Identity identity_;
   rpc::MemoryClaim memory_;
   store::Caller caller_;
-  // A request that was under way must not enter it again.
+  // The listener has gone, so a request that was under way must not add it to the index again.
   bool is_dropped_ = false;
   absl::flat_hash_map<Topic*, Entry> entries_;
 };

@@ -81,7 +81,7 @@ void Listening::CheckRights(const rpc::Call& call, const std::string& request,
     // Not all requests come from Interests: any client can call the method.
     if (std::cmp_greater(decoded.keys_size(), kInterestsMax)) return TooManyInterests();
     ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
-    // A listener outlives this call, so nothing would end it with its token.
+    // A listener outlives this call, and nothing would end it when an outside token expires.
     if (caller.is_outside()) {
       return absl::PermissionDeniedError(
           "datum: Nacos's listeners and service lookups need a local user");
@@ -236,7 +236,7 @@ void Listening::OnInstalled() {
 
 void Listening::Refresh(const std::function<absl::Status(const store::View& view)>& refresh) {
   const absl::Status read = state_->WithView([&](const auto& view) { return refresh(*view); });
-  // They might miss a change, so they must go to another member.
+  // The listeners might miss a change, so they must go to another member.
   if (!read.ok()) EndEach(server::ErrorStatus(server::WireError::kStateLost));
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// listening.h: the thread of the listener index, and the way to it.
+// listening.h: runs the thread that tells Nacos's listeners of changed configurations.
 //
 // A client first calls the method Listen, which checks its rights and waits until this member has
 // all committed changes. Those are in the thread's queue by then, ahead of the client.
@@ -55,8 +55,8 @@ class Listening {
   // Ends all listeners. Later ones are refused.
   void Stop();
 
-  // `done` gets the interests whose md5 differs now. At `until`, the listener ends with OK. It is
-  // kept until then, or until Drop. What the client may not read is left out, unless that is all.
+  // `done` gets the interests whose md5 differs now. The listener is kept until Drop, or ends with
+  // OK at `until`. Unreadable interests are left out, and the call fails if none is readable.
   void Listen(const Client& client, std::shared_ptr<Listener> listener,
               std::vector<Interest> interests, base::TimePoint until,
               const Client::Done<std::vector<Interest>>& done);

@@ -9,7 +9,7 @@ namespace {
 
 // A reconnect takes 3 s for each member that is down.
 constexpr base::Duration kReconnectTime = std::chrono::seconds(10);
-// Closed connections count too. The client of a further one may reconnect more than once.
+// Closed connections count too. Beyond this limit, a client may reconnect more than once.
 constexpr size_t kConnectionsMax = 16'384;
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace nacos {
 
 class MissingStreams {
  public:
-  // There is one account for each connection.
+  // A connection is identified by its memory account.
   using Connection = std::weak_ptr<rpc::MemoryAccount>;
 
   enum class State {

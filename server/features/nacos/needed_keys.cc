@@ -31,7 +31,7 @@ void NeededKeys::Answer(const std::string& bytes, const rpc::UnaryDone& done) co
     NeededKeysAnswer answer;
     answer.mutable_leases()->Add(needs->leases.begin(), needs->leases.end());
     answer.mutable_keys()->Add(needs->keys.begin(), needs->keys.end());
-    for (const auto& [id, place] : parts_.book->Peers()) {
+    for (const auto& [id, peer] : parts_.book->Peers()) {
       if (parts_.peers->ConnectedSince(id)) answer.add_connected_members(id);
     }
     done(absl::OkStatus(), answer.SerializeAsString());
@@ -44,7 +44,7 @@ std::string NeededKeys::Join(const std::vector<server::Survey::Reply>& replies) 
     if (reply.answer.ok() && !all.MergeFromString(*reply.answer)) all.set_is_partial(true);
   }
   const auto has_no_clients = [&](const server::Survey::Reply& reply) {
-    // Only an older member can serve Nacos's clients without this method.
+    // A member without this method has Nacos's clients only if it runs an older release.
     if (absl::IsUnimplemented(reply.answer.status())) {
       const auto build = parts_.peers->BuildOf(reply.member.id);
       return build && build->newest_format >= store::kFormatOfWiderRegistry;

@@ -21,7 +21,7 @@ class NeededKeys {
   // `list_own` gives the answer of this member.
   NeededKeys(const server::Survey::Parts& parts, AskForNeeds list_own);
 
-  // Fails if a member has not answered that another one is connected to, and so may have clients.
+  // Fails if a silent member is still connected to another member, and so may have clients.
   void Gather(const std::vector<int64_t>& leases, const Client::Done<Needs>& done);
   server::Survey& survey() { return survey_; }
 

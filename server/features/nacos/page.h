@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 
 namespace nacos {
 

@@ -8,7 +8,7 @@
 
 #pragma once
 
-#include "server/features/nacos/grpc_face.h"
+#include "server/features/nacos/grpc_routes.h"
 #include "server/replica/gate.h"
 
 namespace nacos {

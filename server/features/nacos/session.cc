@@ -15,9 +15,10 @@
 namespace nacos {
 namespace {
 
-// Below the timeout of clients, which must get the refusal to reconnect.
+// A call waits so long for its stream. The refusal must arrive before the client's own timeout.
 constexpr base::Duration kSetupWait = std::chrono::seconds(2);
-// It also paces a client that never gets a valid token.
+// A refusal in a session's first 10 s can end the session, but only after those 10 s. This also
+// slows the reconnects of a client that never gets a valid token.
 constexpr base::Duration kSessionStart = std::chrono::seconds(10);
 // A client that leaves so much unread is disconnected, and compares everything when it is back.
 constexpr size_t kUnreadBytesMax = 8 << 20;
@@ -29,7 +30,7 @@ constexpr size_t kMissingRightsBytesMax = 256 << 10;
 constexpr std::array<base::Duration, 3> kRepeatAfter = {
     std::chrono::milliseconds(500), std::chrono::seconds(2), std::chrono::seconds(6)};
 
-// 0 if it is no acknowledgement.
+// Returns the number of the push that the message acknowledges, or 0.
 int64_t AcknowledgedIn(const std::string& message) {
   datum::nacos::Payload payload;
   if (message.size() > kSetupBytesMax || !rpc::Parse(message, &payload)) return 0;
@@ -124,7 +125,7 @@ void Session::NoteFailure(const Client& client, const absl::Status& failure, con
     must_start_again_ = true;
     return;
   }
-  // A listen without keys only tells the user.
+  // A Listen without keys only returns the name of the user.
   client.Call<datum::nacos::ListenResponse>(
       kListenMethod, datum::nacos::ListenRequest(),
       [self = shared_from_this(), need](const auto& known) {
@@ -170,7 +171,7 @@ int64_t Session::Push(const char* type, JsonObject* json) {
 }
 
 void Session::OnEnd(const absl::Status& why) {
-  was_dismissed_ = true;
+  was_ended_by_server_ = true;
   stream_->Abort(why);
 }
 
@@ -231,7 +232,7 @@ void Sessions::Await(const Client& client, Found found) {
     waiting_.emplace(client.account().get(),
                      Waiting{backend_.clock->Now() + kSetupWait, std::move(found)});
     lock.unlock();
-    // The server may have begun to stop, after which nobody checks.
+    // The server may have begun to stop, after which no periodic Check would end this wait.
     if (const absl::Status serving = backend_.check_serving(); !serving.ok()) Check(serving);
     return;
   }
@@ -246,7 +247,7 @@ void Sessions::Add(Connection connection, const std::shared_ptr<Session>& sessio
     const std::lock_guard lock(mutex_);
     const std::shared_ptr<Session> earlier = std::exchange(sessions_[connection], session);
     // A call does not name its stream, so it counts for the newest one.
-    LOG_IF_EVERY_N(WARNING, earlier != nullptr && !earlier->was_dismissed(), 100)
+    LOG_IF_EVERY_N(WARNING, earlier != nullptr && !earlier->was_ended_by_server(), 100)
         << "nacos clients may share a connection client=" << session->identity().peer
         << " help=\"they would replace each other's instances. Let proxies forward TCP, not "
            "HTTP/2\"";

@@ -47,25 +47,25 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
   // forget it. So a push is repeated a few times, until a listen names its configuration.
   void OnListen(const std::vector<Interest>& interests);
   void RepeatPushes();
-  // Returns the number for TakeUnacknowledged, which must be called for it once.
+  // Returns the push's number. The caller must pass it to TakeUnacknowledged once.
   int64_t PushService(JsonObject json);
   bool TakeUnacknowledged(int64_t push);
   bool IsUnacknowledged(int64_t push);
 
   // Asks for a sign of life.
   void Probe();
-  // Notes one. It may acknowledge a push.
+  // Notes a sign of life from the client, which may also acknowledge a push.
   void Hear(int64_t push = 0);
 
-  // Go's client repeats its registrations and subscriptions once on each connection. So a session
-  // ends soon if its token was refused at its start. If a right was missing then, it
-  // ends once its user has that right.
+  // Go's client repeats its registrations and subscriptions only once on each connection. So the
+  // server forces a reconnect if it has refused such a call at the session's start: soon if the
+  // token was bad, and otherwise once the user has the missing right.
   void NoteFailure(const Client& client, const absl::Status& failure, const Need& need);
 
   base::TimePoint opened_at() const { return opened_at_; }
   base::TimePoint heard_at() const { return heard_at_; }
-  // The server has ended the stream, so the client may well be alive.
-  bool was_dismissed() const { return was_dismissed_; }
+  // If true, the client may well be alive, and on its way to another member.
+  bool was_ended_by_server() const { return was_ended_by_server_; }
   bool is_closed() const { return is_closed_; }
   bool has_service_pushes() const { return has_service_pushes_; }
 
@@ -93,7 +93,7 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
   std::atomic<int64_t> last_push_ = 0;
   const base::TimePoint opened_at_ = clock_->Now();
   std::atomic<base::TimePoint> heard_at_ = opened_at_;
-  std::atomic<bool> was_dismissed_ = false;
+  std::atomic<bool> was_ended_by_server_ = false;
   std::atomic<bool> must_start_again_ = false;
   std::atomic<bool> is_closed_ = false;
   std::atomic<bool> has_service_pushes_ = false;
@@ -102,11 +102,11 @@ class Session final : public Listener, public std::enable_shared_from_this<Sessi
   std::map<std::pair<std::string, bool>, Unanswered> unanswered_;
   rpc::MemoryClaim unanswered_memory_{stream_->account()};
   std::set<int64_t> unacknowledged_;
-  // Each with its user.
+  // Each pair is a user, and the keys that were refused to that user.
   std::set<std::pair<std::string, Need>> missing_rights_;
   size_t missing_rights_bytes_ = 0;
   rpc::MemoryClaim missing_rights_memory_{stream_->account()};
-  // They were still missing at this AuthView::revision.
+  // The rights were still missing at this AuthView::revision.
   uint64_t missing_at_ = 0;
 };
 
@@ -126,13 +126,13 @@ class Sessions {
   std::shared_ptr<Session> Find(const Client& client) const;
   // Some clients send calls before the stream's first message has arrived.
   void Await(const Client& client, Found found);
-  // Repeats pushes, and gives up the waits that have lasted too long. With an error, gives up all
-  // and ends the streams.
+  // Repeats pushes, and gives up the waits that have lasted too long. If `serving` is an error,
+  // gives up all waits and ends all streams.
   void Check(const absl::Status& serving);
 
  private:
   class Reader;
-  // There is one account for each connection.
+  // A connection is identified by its memory account.
   using Connection = const rpc::MemoryAccount*;
   struct Waiting {
     base::TimePoint until;

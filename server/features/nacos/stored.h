@@ -15,7 +15,7 @@
 
 namespace nacos {
 
-// What chooses among the releases of a configuration.
+// A client's address and tag, which choose the formal, beta or tag release for it.
 struct Audience {
   std::string address;
   std::string tag;
@@ -27,11 +27,11 @@ struct Release {
   // Empty for an empty content, which counts as absent: clients disagree about its md5, and some
   // would ask for it without end.
   std::string md5;
-  // Only of a beta.
+  // The addresses that get a beta release.
   std::string ips;
   int64_t revision = 0;
   int64_t time_ms = 0;
-  // The same for Last-Modified. Only ConfigCache fills it.
+  // `time_ms` as the text of the header Last-Modified. Only ConfigCache fills it.
   std::string http_time;
 };
 
@@ -43,7 +43,7 @@ struct Stored {
   // Null if there is none.
   const Release* Find(std::string_view suffix) const;
 
-  // By their suffixes. That of the formal release is empty.
+  // By the suffix of their keys, which is empty for the formal release.
   std::map<std::string, Release, std::less<>> releases;
   Meta meta;
   int64_t meta_revision = 0;

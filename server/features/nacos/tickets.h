@@ -35,7 +35,7 @@ struct Tickets {
   std::function<std::string(const std::string& user)> stored_hash;
   std::function<int64_t()> calendar_ms;
   std::chrono::milliseconds lifetime{};
-  // Those of all members. The first one seals.
+  // Returns the secrets of all members. Seal uses the first secret, and Open tries them all.
   std::function<std::vector<std::string>()> secrets;
 };
 

@@ -24,7 +24,7 @@ namespace {
 
 constexpr base::Duration kTrimmerPause = std::chrono::milliseconds(250);
 constexpr base::Duration kFullStorePause = std::chrono::seconds(15);
-// Each read of the past is compared with each range.
+// Each read of history is compared with each trimmed range, so the ranges must stay few.
 constexpr size_t kTrimsOfKindMax = 32;
 constexpr int64_t kUsualVersions = 10;
 // Old configurations keep this part of the quota, whoever fills the rest.
@@ -38,8 +38,8 @@ store::TrimmedRange TrimOfOwner(const std::string& owner, int64_t revision) {
   return range;
 }
 
-// If there are too many trims below `prefix`, one range replaces the older half. No rule yields to
-// it.
+// If there are too many trims below `prefix`, one range replaces the older half. That range
+// overrides no retention rule.
 void MergeOldTrims(const store::Trims& trims, const char* prefix,
                    std::vector<store::TrimmedRange>* added) {
   std::vector<int64_t> revisions;
@@ -110,12 +110,12 @@ absl::StatusOr<bool> Trimmer::TrimIfDue(const store::View& view) {
   const int64_t size = view.numbers.size_bytes();
   const int64_t due_from = quota / 3 * 2;
   const int64_t scarce_from = quota / 5 * 4;
-  // The alarm ends only below nine tenths.
+  // The NOSPACE alarm ends only below nine tenths of the quota.
   const int64_t room = std::max(quota / 10 * 9 - size, quota / 64);
   const bool is_raised = std::exchange(format_, view.format) != view.format;
   looked_at_bytes_ = is_raised ? 0 : std::min(looked_at_bytes_, size);
-  // A look reads the whole history, so it waits until the result can be different.
-  // A full store hardly grows, but its deletes make history.
+  // The scan below reads the whole history, so it waits until the store has grown. A full store
+  // hardly grows, but its deletes make history, so it is scanned by a timer.
   const bool has_deletes =
       state_.no_space() && size != looked_at_bytes_ && gate_.Now() >= looks_again_at_;
   if (quota <= 0 || size < due_from || (size - looked_at_bytes_ < room / 4 && !has_deletes))

@@ -41,8 +41,8 @@ class Trimmer {
   // For the apply thread.
   void OnCommit(std::span<const store::WriteOperation> batch);
 
-  // Runs `write` at once, or on the thread once the trims have caught up. So busy clients wait,
-  // where they would raise the alarm for all. The claims of their requests bound what waits.
+  // Runs `write` at once or, in a nearly full store, on the thread once the trims have caught up.
+  // So busy clients wait, and raise no NOSPACE alarm. Their memory claims bound the queue.
   void AwaitRoom(std::function<void()> write);
 
   // Does not wait, because the thread may wait for the node.
@@ -62,11 +62,11 @@ class Trimmer {
   const Options options_;
   // Used by the apply thread only.
   int64_t bytes_since_wake_ = 0;
-  // The lowest size since the last look that has found too little.
+  // The store's lowest size since the last scan that found too little to trim.
   int64_t looked_at_bytes_ = 0;
   base::TimePoint looks_again_at_{};
   base::Format format_ = 0;
-  // Writes that wait, and empty ones that only wake the thread.
+  // Writes that wait. An empty function only wakes the thread.
   base::BatchQueue<std::function<void()>> wakes_;
   base::NamedThread thread_;
 };

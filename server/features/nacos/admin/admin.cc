@@ -21,7 +21,7 @@ namespace {
 // The release of Nacos whose answers were measured. Tools choose their routes by it.
 constexpr char kNacosVersion[] = "2.5.1";
 
-// Open to strangers, because a tool learns here whether it must log in.
+// Needs no log-in, because a tool learns here whether it must log in.
 void ShowState(const std::shared_ptr<HttpRequest>& request) {
   const bool has_auth = request->client().backend().auth_enabled();
   request->Answer(HttpAnswer::OfJson(JsonObject()

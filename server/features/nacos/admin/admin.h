@@ -5,7 +5,7 @@
 
 #pragma once
 
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 
 namespace nacos {
 

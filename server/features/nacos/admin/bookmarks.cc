@@ -35,7 +35,7 @@ absl::StatusOr<Selected> Bookmarks::Select(const Backend& backend, Catalog* cata
     if (end < list->marks.size()) part.keys.end = list->marks[end];
     ASSIGN_OR_RETURN(Selected page, catalog->Select(part));
     page.matches = list->matches;
-    // The read has waited for all committed changes, so only now the count is current.
+    // Only after the read, which waits for all committed changes, is config_changes current.
     if (backend.config_changes() == changes) return page;
   }
   ASSIGN_OR_RETURN(Selected page, catalog->Select(selection));

@@ -20,11 +20,11 @@ using datum::console::SessionResponse;
 
 // To read over a gap of this size costs about as much as one more call.
 constexpr size_t kGapBytesMax = 256 << 10;
-// The entries, their JSON or their archive, and the answer.
+// A selection is in memory three times: as entries, as JSON or an archive, and as the answer.
 constexpr size_t kCopiesOfSelection = 3;
 
-// Session does not refuse a stranger or an old token, but Folder does. A client with a password
-// gets a new token by that refusal.
+// Calls Folder first, because Session does not refuse an unknown client or an old token. After that
+// refusal, a client with a password gets a new token.
 absl::StatusOr<SessionResponse> SessionOfUser(const Client& client) {
   datum::console::FolderRequest probe;
   probe.set_prefix(kNamespacePrefix);
@@ -61,7 +61,7 @@ absl::StatusOr<Catalog> Catalog::Open(const Client& client) {
   if (!client.backend().auth_enabled()) return Catalog(&client, {all});
   ASSIGN_OR_RETURN(const SessionResponse session, SessionOfUser(client));
   if (session.is_admin()) return Catalog(&client, {all});
-  // An empty list or export would pass for the truth.
+  // The token has just ended. Fail, because the client would believe an empty list or export.
   if (session.user().empty()) {
     return absl::UnavailableError(
         "datum: users or rights have changed meanwhile; repeat the request");
@@ -113,7 +113,7 @@ absl::Status Catalog::Scan(const Keys& keys, bool with_values,
 
 absl::Status Catalog::ScanEntries(const Keys& keys, bool with_values,
                                   absl::FunctionRef<absl::Status(Entry&)> visit) {
-  // Its metadata may still follow.
+  // An entry is visited only at the next content, because its +meta key may still follow.
   std::optional<Entry> last;
   RETURN_IF_ERROR(Scan(keys, with_values, [&](Change& datum) {
     if (std::optional<ConfigId> id = ConfigId::OfKey(datum.key())) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// catalog.h: the datums that one client may read, at one revision. It bounds the work of a request.
+// catalog.h: scans the Nacos keys that one client may read, at one revision, for lists, exports and
+// imports. It bounds the work of a request.
 //
 // Threads: one that may block.
 // Errors:  those of Client::Ask, and InvalidArgument beyond a limit.
@@ -28,7 +29,7 @@ struct Keys {
   static Keys Below(const std::string& prefix);
   // `tenant` must be legal.
   static Keys OfNamespace(const std::string& tenant);
-  // A content with its companions. Like a read, the other requests need the right to them all.
+  // A content with its companions. Each request needs the right to all of these keys.
   static Keys OfConfig(std::string_view key) { return {std::string(key), EndOfConfig(key)}; }
   static Keys Only(const std::string& key) { return {key, key + '\0'}; }
 
@@ -50,7 +51,7 @@ struct Selection {
   // Sees the content and the metadata only with `needs_values`.
   std::function<bool(const Entry&)> matches = [](const Entry&) { return true; };
   bool needs_values = false;
-  // Only for Bookmarks. It is equal if `keys` and `matches` are.
+  // Identifies the selection for Bookmarks. Equal texts mean equal `keys` and `matches`.
   std::string filters;
   // Which of the matches to return.
   size_t skip = 0;
@@ -62,7 +63,7 @@ struct Selection {
 struct Selected {
   static constexpr size_t kMarkEvery = 100;
 
-  // Also counts those that were not taken.
+  // Also counts the matches that are not in `entries`.
   size_t matches = 0;
   std::vector<Entry> entries;
   // The keys of the matches 0, kMarkEvery, and so on.
@@ -71,14 +72,14 @@ struct Selected {
 
 class Catalog {
  public:
-  // Of all scans together.
+  // These limit all scans of a catalog together.
   static constexpr size_t kKeysMax = 500'000;
   static constexpr size_t kBytesMax = size_t{256} << 20;
   static constexpr size_t kCallsMax = 2000;
-  // Of one selection.
+  // This limits one selection.
   static constexpr size_t kEntriesMax = 50'000;
 
-  // Refuses a stranger while authentication is on. `client` must outlive the catalog.
+  // Refuses an unknown client while authentication is on. `client` must outlive the catalog.
   static absl::StatusOr<Catalog> Open(const Client& client);
 
   bool MayRead(const Keys& keys) const;
@@ -86,8 +87,8 @@ class Catalog {
   // Leaves out the keys that the client may not read. `visit` may move from its argument.
   absl::Status Scan(const Keys& keys, bool with_values,
                     absl::FunctionRef<absl::Status(datum::config::Change&)> visit);
-  // Refuses a client that may read none of the keys, because an empty result would pass for the
-  // truth. The result counts as the client's memory until the catalog ends.
+  // Refuses a client that may read none of the keys, because it would believe an empty result. The
+  // result counts as the client's memory until the catalog ends.
   absl::StatusOr<Selected> Select(const Selection& selection);
 
  private:
@@ -107,7 +108,7 @@ class Catalog {
   size_t calls_ = 0;
 };
 
-// With Nacos's words.
+// PermissionDenied, with Nacos's message.
 absl::Status NoRight();
 
 // Nacos's `id` of a configuration: a hash of its key, because one revision can create many. It has

@@ -19,7 +19,7 @@
 #include "common/nacos/json.h"
 #include "server/features/nacos/admin/bookmarks.h"
 #include "server/features/nacos/admin/catalog.h"
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 #include "server/features/nacos/page.h"
 
 namespace nacos::admin {
@@ -49,7 +49,7 @@ absl::StatusOr<HttpAnswer> CheckNamespace(const HttpRequest& request);
 absl::StatusOr<HttpAnswer> CreateNamespace(const HttpRequest& request);
 absl::StatusOr<HttpAnswer> UpdateNamespace(const HttpRequest& request);
 absl::StatusOr<HttpAnswer> DeleteNamespace(const HttpRequest& request);
-// True if it is the default one, or the client sees its key or one of its configurations.
+// True for the default namespace, or if the client sees the namespace's key or a configuration.
 absl::StatusOr<bool> HasNamespace(Catalog* catalog, const std::string& id);
 
 // The rest is in admin.cc.
@@ -61,13 +61,13 @@ absl::StatusOr<std::string> LegalNamespace(const std::string& tenant);
 
 // The names of a configuration, in the fields of all versions.
 JsonObject NamesOf(const ConfigId& id, const HttpRequest& request);
-// Adds the content and its md5 as a read gives them, so that the md5 wins a compare-and-set.
+// Adds the content and its md5 as a read gives them, so that a compare-and-set accepts the md5.
 void AddContent(std::string_view value, JsonObject* json);
 
 // v1 answers with the JSON itself, and later versions put it into a result. Empty JSON means that
 // there is no such thing.
 absl::StatusOr<HttpAnswer> Bare(const HttpRequest& request, std::string json);
-// For the routes that have a result also in v1.
+// Always wraps the JSON with a code and a message, for the routes that do so in v1 too.
 HttpAnswer Wrapped(const HttpRequest& request, std::string_view json,
                    std::string_view message = "success", int code = 200);
 

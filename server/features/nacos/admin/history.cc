@@ -114,7 +114,7 @@ absl::StatusOr<HttpAnswer> ShowHistory(const HttpRequest& request) {
   return ShowChange(request, revision);
 }
 
-// Its parameter `id` is that of the configuration, which the names give too.
+// Ignores the parameter `id`, because the names already identify the configuration.
 absl::StatusOr<HttpAnswer> ShowPrevious(const HttpRequest& request) {
   return ShowChange(request, 0);
 }

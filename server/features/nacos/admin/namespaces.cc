@@ -27,7 +27,7 @@ struct Namespace {
 };
 using Namespaces = std::map<std::string, Namespace>;
 
-// All that the client sees, or only the one that `only` names.
+// Returns all namespaces that the client sees, or only the one that `only` names.
 absl::StatusOr<Namespaces> FindNamespaces(Catalog* catalog, const std::string& only) {
   Namespaces found;
   if (only.empty() || only == kDefaultNamespace) found[kDefaultNamespace] = {};

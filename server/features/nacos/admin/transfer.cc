@@ -90,7 +90,7 @@ absl::StatusOr<HttpAnswer> WriteAll(const HttpRequest& request, const std::strin
                                     std::vector<ArchivedConfig> configs) {
   ASSIGN_OR_RETURN(const Policy policy, PolicyOf(request));
   ASSIGN_OR_RETURN(const bool has_namespace, HasNamespace(catalog, tenant));
-  // A user with rights only on the configurations cannot know.
+  // A user with rights only on configurations cannot see the namespace's key, and is not refused.
   if (!has_namespace && catalog->MayRead(Keys::Only(kNamespacePrefix + tenant))) {
     return Wrapped(request, R"({"succCount":0})", "the namespace does not exist", kNoSuchNamespace);
   }
@@ -147,7 +147,7 @@ absl::StatusOr<HttpAnswer> ExportConfigs(const HttpRequest& request) {
       return numbers.contains(NumberOf(entry.content.key()));
     };
   }
-  // What an import could write again.
+  // An export must not be larger than an import can write.
   selection.bytes_max = config::ApplyRequest::BYTES_MAX;
   ASSIGN_OR_RETURN(Catalog catalog, Catalog::Open(request.client()));
   ASSIGN_OR_RETURN(Selected found, catalog.Select(selection));
@@ -173,7 +173,7 @@ absl::StatusOr<HttpAnswer> ImportConfigs(const HttpRequest& request) {
   ASSIGN_OR_RETURN(
       const std::string tenant,
       LegalNamespace(request["namespace"].empty() ? request.Tenant() : request["namespace"]));
-  // First, so that a stranger cannot make the server unpack anything.
+  // This comes first, so that an unknown client cannot make the server unpack anything.
   ASSIGN_OR_RETURN(Catalog catalog, Catalog::Open(request.client()));
   if (!request.Has("file")) return MissingParameter("file");
   ASSIGN_OR_RETURN(std::vector<ArchivedConfig> configs, ReadArchive(request["file"], tenant));
@@ -184,7 +184,7 @@ absl::StatusOr<HttpAnswer> CloneConfigs(const HttpRequest& request) {
   ASSIGN_OR_RETURN(const std::string tenant, LegalNamespace(request.Tenant()));
   ASSIGN_OR_RETURN(Catalog catalog, Catalog::Open(request.client()));
   ASSIGN_OR_RETURN(const Json wanted, Json::Parse(request.body()));
-  // The new names. An empty one stays as it is.
+  // The new names, by the source's id. An empty name means the source's name.
   std::map<int64_t, ConfigId> copies;
   for (const Json& copy : wanted.children) {
     ASSIGN_OR_RETURN(const int64_t number, PositiveNumber("cfgId", copy["cfgId"].text));
@@ -207,7 +207,7 @@ absl::StatusOr<HttpAnswer> CloneConfigs(const HttpRequest& request) {
     if (id.group.empty()) id.group = entry.id.group;
     if (id.data_id.empty()) id.data_id = entry.id.data_id;
     RETURN_IF_ERROR(id.Check());
-    // An empty one would keep that of the target.
+    // An empty type would keep the type of the configuration that the clone replaces.
     entry.meta.type = entry.meta.Type();
     configs.push_back(
         {std::move(id), std::move(*entry.content.mutable_value()), std::move(entry.meta)});

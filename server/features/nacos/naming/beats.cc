@@ -34,7 +34,7 @@ std::chrono::seconds TtlOf(int64_t ms) {
   return std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(ms));
 }
 
-// Reads both keys, gives each a living lease, and writes what has changed.
+// Reads the +beat and +healthy keys, gives each a living lease, and writes what has changed.
 class BeatCall : public std::enable_shared_from_this<BeatCall> {
  public:
   BeatCall(Naming* naming, const Client& client, BeatRequest request, Client::Done<BeatTimes> done)
@@ -74,24 +74,25 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   };
 
   void GoOn(const absl::StatusOr<store::Caller>& caller) {
-    if (grace_.Excuses(*client_, caller.status())) grace_.RenewBeats(service_, instance_);
+    if (grace_.CoversRefusal(*client_, caller.status())) grace_.RenewBeats(service_, instance_);
     const absl::Status planned = caller.ok() ? Plan(*caller) : caller.status();
     if (planned.ok()) return Lease(0);
     if (!caller.ok() || !IsRefusal(planned)) return done_(planned);
-    // The audit log sees only calls.
+    // Makes a call that is refused too, because the audit log records only calls.
     client_->Call<etcdserverpb::TxnResponse>(
         kTxnMethod, CheckOfWriteRights({keys_[0].key, keys_[1].key}),
         [done = done_, planned](const auto&) { done(planned); });
   }
 
-  // Empty if the address is in none.
+  // The cluster in which the address has registered last. Empty if it is in no cluster.
   absl::StatusOr<std::string> NewestCluster() const {
     ASSIGN_OR_RETURN(const ServiceRef service, cache_.Get(service_.Prefix()));
-    const std::vector<const Place*> places = service->FindInClusters(instance_);
-    return places.empty() ? "" : places.front()->hosts.front().cluster;
+    const std::vector<const AddressEntry*> entries = service->FindInClusters(instance_);
+    return entries.empty() ? "" : entries.front()->hosts.front().cluster;
   }
 
-  // An instance that a beat brings back must meet its overlay again, and above all its switch.
+  // A beat without a cluster may bring back an expired instance. Chooses the cluster that has the
+  // instance's overlay, so that an operator's changes apply again. A disabling overlay goes first.
   absl::Status FollowOverlay(const store::View& view) {
     std::pair<bool, int64_t> best;
     Instance candidate = instance_;
@@ -139,7 +140,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
                               .Get(instance_.Key(service_) + kOverlaySuffix, store::kNewest, take)
                               .status());
           if (kind_ != BeatKind::kFull || keys_[0].lease != 0) return absl::OkStatus();
-          // Only an unhealthy record may be one that an ephemeral provider has left behind.
+          // An ephemeral beat may replace only a persistent instance that is enabled and unhealthy.
           const auto note = [&](const store::Datum& persistent) {
             const Json json = Json::Parse(persistent.value).value_or(Json());
             is_persistent_ = !says_ephemeral_ || json["enabled"].text == "false" ||
@@ -158,7 +159,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     const bool is_known = beat.lease != 0 && stored.ok() &&
                           (is_of_mirror_ ? stored->metadata.contains(kCopyMark)
                                          : !stored->metadata.contains(kSourceMark));
-    // An ephemeral twin would hide the persistent instance.
+    // A beat must not register over a persistent instance, which the ephemeral one would hide.
     if ((kind_ == BeatKind::kLight || is_persistent_) && !is_known)
       return absl::NotFoundError("no matched ip found");
     const bool registers = !is_known || kind_ == BeatKind::kRegister;
@@ -170,14 +171,14 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       overlay_.ApplyTo(&listed);
       times_ = BeatTimes::Of(listed.metadata).value_or(times_);
     }
-    // A beat must need no room, even if an older release has encoded its instance otherwise.
+    // Only a registration writes the value. A beat must need no space, even after an upgrade.
     if (registers) {
       RETURN_IF_ERROR(fits_);
       ASSIGN_OR_RETURN(const std::string value, WithinLimit(wanted.Encode(service_)));
-      // Its times may have changed too.
+      // A new value may have other timeouts, so both keys get new leases.
       if (std::exchange(beat.value, value) != value) beat.lease = healthy.lease = 0;
     }
-    // Beats without a cluster follow the newest key.
+    // Beats without a cluster go to the newest key, so write this key again if another is newer.
     if (kind_ == BeatKind::kRegister && beat.lease != 0) {
       ASSIGN_OR_RETURN(const std::string newest, NewestCluster());
       beat.is_new = !newest.empty() && newest != instance_.cluster;
@@ -243,7 +244,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
         Room::kWithMargin);
   }
 
-  // Otherwise each refused call would leave two, which may last for a day.
+  // Each refused call would otherwise leave two leases behind, which may last for a day.
   void RevokeNewLeases(const absl::Status& failure) const {
     if (IsInDoubt(failure)) return;
     for (const Leased& one : keys_) {
@@ -251,9 +252,10 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
     }
   }
 
-  // A registered instance needs no room of its own to become healthy again.
+  // If only space is lacking, the server writes the +healthy key itself. So a registered instance
+  // becomes healthy again in a full store.
   void OnFailure(const absl::Status& failure) {
-    // The leases that it has need no room.
+    // If the move to new timeouts has failed, keep the present leases, which need no space.
     if (changes_times_ && std::exchange(follows_overlay_, false)) {
       RevokeNewLeases(failure);
       return Begin();
@@ -271,7 +273,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
       RequireRevision(beat.key, beat.revision, command.mutable_txn());
       *command.mutable_txn()->add_success() = PutOp(healthy.key, "", healthy.lease);
     } else {
-      // As random as the other id. If it is taken, the next beat tries again.
+      // This id is as random as the +beat lease's. If it is taken, the next beat tries again.
       healthy.lease = std::max<int64_t>(beat.lease ^ parts_.state->revision(), 1);
       command.mutable_lease_grant()->set_id(healthy.lease);
       command.mutable_lease_grant()->set_ttl(std::max(
@@ -302,7 +304,7 @@ class BeatCall : public std::enable_shared_from_this<BeatCall> {
   bool follows_overlay_ = true;
   bool changes_times_ = false;
   BeatTimes times_;
-  // Those with kBeatSuffix and with kHealthySuffix.
+  // The +beat key and the +healthy key.
   std::array<Leased, 2> keys_;
 };
 

@@ -20,7 +20,7 @@ namespace nacos {
 struct Naming;
 
 struct BeatTimes {
-  // By the metadata with which clients change them. Errors: InvalidArgument.
+  // Reads the times from an instance's metadata. Errors: InvalidArgument.
   static absl::StatusOr<BeatTimes> Of(const Metadata& metadata);
 
   int64_t interval_ms = 5000;
@@ -41,7 +41,7 @@ struct BeatRequest {
   ServiceId service;
   Instance instance;
   BeatKind kind = BeatKind::kRegister;
-  // Otherwise a beat counts for the newest registration of its address.
+  // If false, the beat counts for the newest registration of its address.
   bool names_cluster = true;
   bool is_of_mirror = false;
 };

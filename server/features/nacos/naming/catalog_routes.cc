@@ -41,8 +41,8 @@ absl::StatusOr<HttpAnswer> ListAllInstances(Naming* naming, const HttpRequest& r
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Page page, version == 3 ? Page{.size = SIZE_MAX} : Page::Of(request));
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
-  // Large lists take turns. A claim of memory could be refused, and a mirror beats only for the
-  // copies that it can list.
+  // Large lists are built one at a time. A claim of memory could be refused instead, and a mirror's
+  // copies would then expire, because it beats only for the copies that it can list.
   static std::mutex turns;
   std::unique_lock turn(turns, std::defer_lock);
   if (service->json_bytes > kLargeListBytes) turn.lock();
@@ -108,9 +108,9 @@ absl::StatusOr<HttpAnswer> ListAllServices(Naming* naming, const HttpRequest& re
     if (!absl::StrContains(id.group, request["groupNameParam"]) ||
         !absl::StrContains(id.name, request["serviceNameParam"]))
       return absl::OkStatus();
-    // The client has seen the folder. Only the content needs a call in its name.
+    // The client may see the folder. Only returning the content needs a call in the client's name.
     ASSIGN_OR_RETURN(ServiceRef service, hides_empty ? naming->cache.Get(prefix) : ServiceRef());
-    if ((hides_empty && service->places.empty()) || !page.Has(count++)) return absl::OkStatus();
+    if ((hides_empty && service->entries.empty()) || !page.Has(count++)) return absl::OkStatus();
     ASSIGN_OR_RETURN(service, naming->cache.Ask(request.client(), id));
     RETURN_IF_ERROR(
         memory.TrySet(kCopiesOfPage * (bytes + (has_details ? service->json_bytes : 0))));
@@ -140,7 +140,7 @@ absl::StatusOr<HttpAnswer> ListSubscribers(const HttpRequest& request) {
       if (!watcher.has_nacos_md5() || !page.Has(count++)) continue;
       const std::string ip = AddressOfPeer(watcher.client());
       JsonObject json;
-      // The port is that of pushes by UDP.
+      // In Nacos, this is the port for pushes by UDP.
       json.Text("ip", ip).Number("port", 0).Text(is_v1 ? "addrStr" : "address",
                                                  is_v1 ? ip : ip + ":0");
       json.Text("agent", watcher.user_agent())

@@ -22,7 +22,7 @@ class ChangeLoop {
  public:
   // All run on the loop's thread.
   struct Hooks {
-    // Without names, everything may have changed.
+    // Gets the changed keys or prefixes. An empty list means that everything may have changed.
     std::function<void(const std::vector<std::string>& names)> on_changes;
     // Runs after each batch of jobs. Returns when it must run again at the latest.
     std::function<base::TimePoint()> step;
@@ -32,15 +32,15 @@ class ChangeLoop {
   ~ChangeLoop() { Stop(); }
 
   void Start(const std::string& name);
-  // Runs the jobs that wait, and then the step. The thread repeats this, or a test in its place.
+  // Runs the jobs that wait, and then the step. The thread repeats this, and tests call it too.
   base::TimePoint Turn();
   // Runs the jobs that wait, and ends the thread.
   void Stop();
 
-  // False after Stop. The claims of their requests bound the jobs of clients.
+  // Returns false after Stop. The memory claims of clients' requests bound the queue.
   bool Post(std::function<void()> job) { return jobs_.TryPush(&job); }
 
-  // If too many names wait, the hook gets none instead.
+  // Queues names for on_changes. If too many wait, on_changes gets an empty list instead.
   void Tell(std::vector<std::string> names);
   void TellAll();
 

@@ -35,7 +35,7 @@ bool AddNeededKeys(const server::State& state, const std::string& key, std::stri
                    int64_t own_lease, KeysByLease* needed) {
   std::map<int64_t, std::string> all = EarlierKeysOf(state, key, own_lease);
   if (all.empty()) return false;
-  // A dead worker at the same address may have had other values.
+  // Prefer keys with this value: the others may belong to a dead worker at the same address.
   const auto differs = [&](const auto& one) { return ReadKey(state, one.second).value != value; };
   if (!std::ranges::all_of(all, differs)) std::erase_if(all, differs);
   for (auto& [lease, found] : all) (*needed)[lease].insert(std::move(found));
@@ -56,8 +56,8 @@ void EarlierLeases::Keep(const KeysByLease& needed, base::TimePoint counts_from)
   due_at_ = parts_.gate->Now() + kLeaseRenewPause;
   needed_.clear();
   Add(needed);
-  // It watches a lease even after its client has left. Otherwise a program that keeps restarting
-  // would renew the other keys for ever.
+  // A lease stays on this list even after its client has left. Otherwise a program that keeps
+  // restarting would renew the lease's unneeded keys for ever.
   std::erase_if(unneeded_since_, [this](const auto& one) {
     return UnneededKeys(*parts_.state, one.first, {}).empty();
   });
@@ -77,7 +77,7 @@ void EarlierLeases::Sweep(const std::vector<int64_t>& leases, const Needs& needs
                           base::TimePoint counts_from) {
   const base::TimePoint now = parts_.gate->Now();
   etcdserverpb::InternalRaftRequest command;
-  // These keys would have expired, so no client needs a right to them.
+  // Without our renewals these keys would have expired, so the server deletes them in its own name.
   const auto publish = [&] {
     PublishAsServer(*parts_.gate, std::exchange(command, {}), [](const absl::Status&) {});
   };

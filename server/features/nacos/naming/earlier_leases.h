@@ -23,7 +23,8 @@
 
 namespace nacos {
 
-// Longer than a client needs to leave a member that hangs, plus the 30 s of Python's timer.
+// The TTL of a connection's lease. It exceeds the time that a client needs to leave a member that
+// hangs, plus the 30 s of Python's timer.
 inline constexpr std::chrono::seconds kSessionTtl{60};
 inline constexpr base::Duration kLeaseRenewPause = std::chrono::seconds(5);
 
@@ -32,7 +33,8 @@ using KeysByLease = std::map<int64_t, std::set<std::string>>;
 // The result of KeysOfAddress, or none if `own_lease` has the address.
 std::map<int64_t, std::string> EarlierKeysOf(const server::State& state, const std::string& key,
                                              int64_t own_lease);
-// Adds those that stand for an instance which a connection cannot write. False if there are none.
+// Adds the keys of earlier leases that keep an instance listed while its connection cannot write
+// `key`. Returns false if there are none.
 bool AddNeededKeys(const server::State& state, const std::string& key, std::string_view value,
                    int64_t own_lease, KeysByLease* needed);
 
@@ -43,10 +45,10 @@ class EarlierLeases {
 
   bool is_idle() const { return needed_.empty() && unneeded_since_.empty(); }
   bool IsDue() const { return parts_.gate->Now() >= due_at_; }
-  // Gets the needed keys of all connections of this member. Before `counts_from`, clients may have
-  // been unable to ask for their keys.
+  // Renews the leases in `needed`, which covers all connections of this member, and deletes their
+  // unneeded keys. Time before `counts_from` does not count: clients may have been unable to ask.
   void Keep(const KeysByLease& needed, base::TimePoint counts_from);
-  // Renews these at once, because their leases may be about to end.
+  // Adds needed keys. Renews a newly needed lease at once, because it may be about to end.
   void Add(const KeysByLease& needed);
   const KeysByLease& needed() const { return needed_; }
 
@@ -56,7 +58,7 @@ class EarlierLeases {
   const NamingParts& parts_;
   ChangeLoop& loop_;
   KeysByLease needed_;
-  // By lease and key.
+  // Since when no client has needed a key, by lease and key.
   std::map<int64_t, std::map<std::string, base::TimePoint>> unneeded_since_;
   base::TimePoint due_at_;
   // When a member last failed to say what its clients need.

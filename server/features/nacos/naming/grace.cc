@@ -17,13 +17,13 @@ namespace nacos {
 namespace {
 
 constexpr base::Duration kGracePause = std::chrono::seconds(3);
-// For the log-in and the next connection.
+// The time that a client needs to log in and connect again.
 constexpr base::Duration kGraceSlack = std::chrono::seconds(15);
-// After a restore, dead instances stay for so long too.
+// Bounds the grace period, because dead instances also stay for that long after a restore.
 constexpr base::Duration kGraceMax = std::chrono::minutes(30);
 
-// A start ends the member's tickets, and may have hidden any other change. A new user may replace
-// one of the same name.
+// `before` is null after a start, which ends the member's tickets and may hide any other change. A
+// new user counts too, because it may replace a user of the same name.
 bool MayHaveEndedTokens(const store::AuthView* before, const store::AuthView& now) {
   if (before == nullptr || !before->enabled) return true;
   if (!before->token_key.empty() && before->token_key != now.token_key) return true;
@@ -38,16 +38,16 @@ base::Duration Grace::Length() const {
   return std::min<base::Duration>(parts_.token_ttl + kGraceSlack, kGraceMax);
 }
 
-absl::Status Grace::FollowHistory(const store::View& view) {
-  ASSIGN_OR_RETURN(const store::Ancestry history, store::ReadAncestry(*view.reader));
-  const bool has_new_tokens = history.origin() == store::Ancestry::RESTORED ||
-                              history.origin() == store::Ancestry::PROMOTED;
-  if (std::exchange(history_, history.id()) == history.id() || !has_new_tokens ||
+absl::Status Grace::FollowIncarnation(const store::View& view) {
+  ASSIGN_OR_RETURN(const store::Ancestry ancestry, store::ReadAncestry(*view.reader));
+  const bool has_new_tokens = ancestry.origin() == store::Ancestry::RESTORED ||
+                              ancestry.origin() == store::Ancestry::PROMOTED;
+  if (std::exchange(incarnation_, ancestry.id()) == ancestry.id() || !has_new_tokens ||
       !view.auth->enabled)
     return absl::OkStatus();
   const auto whole = std::chrono::ceil<std::chrono::milliseconds>(Length());
   const std::chrono::milliseconds age(
-      std::max<int64_t>(parts_.gate->CalendarMs() - history.begun_at_ms(), 0));
+      std::max<int64_t>(parts_.gate->CalendarMs() - ancestry.begun_at_ms(), 0));
   if (age >= whole) return absl::OkStatus();
   inherited_until_ = parts_.gate->Now() + whole - age;
   const auto add = [&](std::string_view key, const store::Datum& datum) {
@@ -62,7 +62,7 @@ absl::Status Grace::Step(const store::View& view) {
   const base::TimePoint now = parts_.gate->Now();
   if (MayHaveEndedTokens(std::exchange(users_, view.auth).get(), *view.auth))
     refusals_count_until_ = now + Length();
-  RETURN_IF_ERROR(FollowHistory(view));
+  RETURN_IF_ERROR(FollowIncarnation(view));
   if (now >= inherited_until_) inherited_.clear();
   if (inherited_.empty() || now < renew_at_) return absl::OkStatus();
   renew_at_ = now + kGracePause;
@@ -70,20 +70,20 @@ absl::Status Grace::Step(const store::View& view) {
   return absl::OkStatus();
 }
 
-bool Grace::Excuses(const Client& client, const absl::Status& failure) const {
+bool Grace::CoversRefusal(const Client& client, const absl::Status& failure) const {
   return IsRefusalOfToken(failure) && !client.credentials().token.empty() &&
          parts_.gate->Now() < refusals_count_until_.load();
 }
 
 void Grace::RenewBeats(const ServiceId& service, const Instance& instance) const {
   const Instance address = {instance.ip, instance.port};
-  // The client beats again if too many jobs wait, and the state reports its own damage.
+  // Failures are ignored: the client beats again, and the state reports its own damage.
   parts_.backend->run_blocking([this, prefix = service.Prefix(), address] {
     const absl::StatusOr<ServiceRef> found = cache_.Get(prefix);
     if (!found.ok()) return;
-    for (const Place* const place : (*found)->FindInClusters(address)) {
+    for (const AddressEntry* const entry : (*found)->FindInClusters(address)) {
       for (const char* const suffix : {kBeatSuffix, kHealthySuffix})
-        Renew(ReadKey(*parts_.state, prefix + place->address + suffix).lease);
+        Renew(ReadKey(*parts_.state, prefix + entry->address + suffix).lease);
     }
   });
 }

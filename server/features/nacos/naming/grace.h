@@ -31,25 +31,25 @@ class Grace {
   // Errors: those of the view.
   absl::Status Step(const store::View& view);
 
-  // These are for any thread. Soon after tokens have ended, a call whose token is refused shows
-  // that its client lives.
-  bool Excuses(const Client& client, const absl::Status& failure) const;
+  // These are for any thread. CoversRefusal is true if only the call's token was refused, soon
+  // after tokens may have ended. Such a call shows that its client lives.
+  bool CoversRefusal(const Client& client, const absl::Status& failure) const;
   // Renew the leases of the instance that such a call names.
   void RenewBeats(const ServiceId& service, const Instance& instance) const;
   void RenewSessions(const SessionValues& values) const;
 
  private:
   base::Duration Length() const;
-  absl::Status FollowHistory(const store::View& view);
+  absl::Status FollowIncarnation(const store::View& view);
   void Renew(int64_t lease) const;
 
   const NamingParts& parts_;
   ServiceCache& cache_;
   std::atomic<base::TimePoint> refusals_count_until_ = base::TimePoint::min();
-  // Those of the last step.
+  // The users as the last Step saw them.
   std::shared_ptr<const store::AuthView> users_;
-  uint64_t history_ = 0;
-  // The leases that the history began with.
+  uint64_t incarnation_ = 0;
+  // The leases of instances that the incarnation began with.
   std::set<int64_t> inherited_;
   base::TimePoint inherited_until_;
   base::TimePoint renew_at_;

@@ -85,7 +85,8 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
 }
 
 absl::Status ListInstances(Naming* naming, const Asked& request, const ServiceId& id) {
-  // Members have read the service at different times. With this, they still agree on its age.
+  // Members have cached the service at different revisions. With the current revision, their
+  // lastRefTime still agrees.
   const int64_t revision = naming->parts.state->revision();
   naming->cache.Read(
       request->client(), id, [request, revision](const absl::StatusOr<ServiceRef>& service) {
@@ -107,9 +108,9 @@ absl::Status GetInstance(Naming* naming, const Asked& request, const ServiceId& 
       request->client(), id,
       [request, address = named.Address()](const absl::StatusOr<ServiceRef>& service) {
         if (!service.ok()) return request->Answer(service.status());
-        const auto place = (*service)->Find(address);
-        if (place == nullptr) return request->Answer(absl::NotFoundError("no matched ip found"));
-        std::string json = place->hosts.front().json;
+        const auto entry = (*service)->Find(address);
+        if (entry == nullptr) return request->Answer(absl::NotFoundError("no matched ip found"));
+        std::string json = entry->hosts.front().json;
         if (request->ApiVersion() == 1)
           json.insert(1, absl::StrCat(R"("service":)", JsonText((*service)->id.FullName()), ","));
         request->Answer(JsonFor(*request, std::move(json)));

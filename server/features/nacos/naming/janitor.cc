@@ -43,7 +43,7 @@ void Janitor::Stop() {
   worker_.Join();
 }
 
-// An instance may come and go between two sweeps.
+// Each change restarts the overlay's time, because an instance may come and go between two sweeps.
 void Janitor::NoteChange(std::string_view address_key) {
   has_changes_ = true;
   const std::lock_guard lock(mutex_);
@@ -53,7 +53,7 @@ void Janitor::NoteChange(std::string_view address_key) {
 }
 
 void Janitor::Step() {
-  // Meanwhile no instance could come back.
+  // No instance can come back while the member does not serve, so all overlays' times restart.
   if (!parts_.backend->check_serving().ok()) return NoteChange("");
   const auto work = [this](const std::shared_ptr<const store::View>& view) {
     RETURN_IF_ERROR(grace_.Step(*view));
@@ -92,7 +92,7 @@ absl::Status Janitor::CountIfDue(const store::View& view) {
 absl::Status Janitor::Sweep(const store::View& view) {
   const base::TimePoint now = parts_.gate->Now();
   Orphans found;
-  // Of the keys with an instance, only that of a session follows the overlay.
+  // Keys with an instance sort before the overlay's key, except for the keys of sessions.
   std::string registered;
   RETURN_IF_ERROR(
       view.keys().ScanKeys({kServicePrefix, EndOfTopic(kServicePrefix)}, [&](std::string_view key) {
@@ -131,7 +131,7 @@ void Janitor::DeleteOverlay(const std::string& address_key, int64_t revision) co
   txn->mutable_compare()->rbegin()->set_range_end(store::EndOfPrefix(address_key + kSessionSuffix));
   RequireRevision(address_key + kOverlaySuffix, revision, txn);
   *txn->add_success() = DeleteOp(address_key + kOverlaySuffix);
-  // The next sweep repeats it.
+  // If the delete fails, the next sweep repeats it.
   PublishAsServer(*parts_.gate, std::move(command), [](const absl::Status&) {});
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// janitor.h: removes the overlays that instances leave behind. Its thread also runs the census and
-// the grace.
+// janitor.h: removes an operator's changes (the overlay) at an address that has had no instance for
+// a minute. Its thread also counts instances for the metrics, and runs Grace::Step.
 //
 // Each member that serves Nacos's clients does this, because the leader may not. Doing it twice
 // does no harm. Threads: one of its own.

@@ -31,7 +31,7 @@ absl::StatusOr<ServiceId> ServiceInMessage(const GrpcRequest& request) {
 StatusDone AnswerWithType(const Message& request) {
   return [request](const absl::Status& status) {
     // After an ErrorResponse, clients reconnect and skip their other services.
-    if (IsLasting(status)) return request->Answer(status);
+    if (IsLastingRefusal(status)) return request->Answer(status);
     if (!status.ok()) return request->AnswerRepeatable(status);
     request->Answer(JsonObject().Text("type", (*request)["type"]));
   };
@@ -73,7 +73,7 @@ void OnRefusal(const Grace& grace, const GrpcRequest& request, const ServiceId& 
   for (const auto& [key, value] : values) need.ranges.emplace_back(key, "");
   if (values.empty()) need.ranges.emplace_back(service.Prefix(), EndOfTopic(service.Prefix()));
   session->NoteFailure(request.client(), refusal, need);
-  if (grace.Excuses(request.client(), refusal)) grace.RenewSessions(values);
+  if (grace.CoversRefusal(request.client(), refusal)) grace.RenewSessions(values);
 }
 
 absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_persistent,
@@ -125,16 +125,17 @@ absl::Status ChangeByMessage(Naming* naming, const GrpcRoutes* routes, bool is_p
 }
 
 void ServeList(Naming* naming, const Message& request, const std::shared_ptr<Session>& session,
-               Subscriptions::Wish wish) {
+               Subscriptions::Action action) {
   const absl::StatusOr<ServiceId> service = ServiceInMessage(*request);
   if (!service.ok()) return request->Answer(service.status());
-  // A query has the one field, and a subscription the other.
+  // A query has the field `cluster`, and a subscription has `clusters`.
   InstanceFilter filter = {
       (*request)["cluster"] + (*request)["clusters"],
-      wish == Subscriptions::Wish::kQuery && FlagOf((*request)["healthyOnly"], false)};
+      action == Subscriptions::Action::kQuery && FlagOf((*request)["healthyOnly"], false)};
   naming->subscriptions.Serve(
-      request->client(), session, *service, std::move(filter), wish,
-      [request, session, prefix = wish == Subscriptions::Wish::kSubscribe ? service->Prefix() : ""](
+      request->client(), session, *service, std::move(filter), action,
+      [request, session,
+       prefix = action == Subscriptions::Action::kSubscribe ? service->Prefix() : ""](
           const absl::StatusOr<std::string>& info) {
         if (!info.ok() && !prefix.empty())
           session->NoteFailure(request->client(), info.status(), {{{prefix, EndOfTopic(prefix)}}});
@@ -157,7 +158,7 @@ void ListByMessage(const Message& request) {
 }  // namespace
 
 void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
-  using Wish = Subscriptions::Wish;
+  using Action = Subscriptions::Action;
   Sessions* const sessions = &routes->sessions();
   const auto change = [=](bool is_persistent, const Message& request) {
     const absl::Status begun = ChangeByMessage(naming, routes, is_persistent, request);
@@ -168,13 +169,13 @@ void AddNamingMessages(Naming* naming, GrpcRoutes* routes) {
   routes->Add("BatchInstanceRequest", "BatchInstanceResponse", std::bind_front(change, false));
   routes->Add("ServiceListRequest", "ServiceListResponse", ListByMessage);
   routes->Add("ServiceQueryRequest", "QueryServiceResponse", [=](const Message& request) {
-    ServeList(naming, request, sessions->Find(request->client()), Wish::kQuery);
+    ServeList(naming, request, sessions->Find(request->client()), Action::kQuery);
   });
   routes->AddWithSession(
       "SubscribeServiceRequest", "SubscribeServiceResponse",
       [=](const Message& request, const std::shared_ptr<Session>& session) {
         ServeList(naming, request, session,
-                  (*request)["subscribe"] == "true" ? Wish::kSubscribe : Wish::kUnsubscribe);
+                  (*request)["subscribe"] == "true" ? Action::kSubscribe : Action::kUnsubscribe);
       });
 }
 

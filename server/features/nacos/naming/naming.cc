@@ -39,7 +39,8 @@ void Naming::OnCommit(std::span<const store::WriteOperation> batch) {
   std::vector<std::string> prefixes;
   std::vector<std::string> session_keys;
   for (const store::WriteOperation& write : batch) {
-    // Clients of an earlier cluster ignore the lists from before the history has its time.
+    // lastRefTime depends on when the incarnation began. Push all lists again, because clients of
+    // an earlier incarnation have ignored the lists with a lower value.
     if (write.family == store::Family::kApplied && write.key == store::kAncestryName) OnInstalled();
     if (write.family != store::Family::kDatum || !write.key.starts_with(kServicePrefix)) continue;
     const InstanceKey key = InstanceKey::Of(write.key);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// naming.h: Nacos's service discovery (docs/design/nacos.md). It is the list of its parts.
+// naming.h: owns and connects the parts of Nacos's service discovery (docs/design/nacos.md).
 //
 // Threads: any.
 
@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "server/features/nacos/grpc_face.h"
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/grpc_routes.h"
+#include "server/features/nacos/http_routes.h"
 #include "server/features/nacos/naming/grace.h"
 #include "server/features/nacos/naming/janitor.h"
 #include "server/features/nacos/naming/prober.h"

@@ -29,7 +29,7 @@ struct Editable {
   std::string overlay;
 };
 
-// It must neither undo another update nor bring back an instance that was deregistered meanwhile.
+// Uses compare-and-set, so that an edit neither undoes another nor revives a deregistered instance.
 absl::Status Edit(const Client& client, const std::string& key,
                   absl::FunctionRef<absl::Status(Editable*)> change,
                   Room room = Room::kWithMargin) {
@@ -80,7 +80,8 @@ void Override(const HttpRequest& request, const Instance& given, bool resets, Ov
   if (FlagOf(request[kEndsSwitchName], false)) overlay->enabled.reset();
 }
 
-// An editor sends the provider's entries back, and these must follow its next registration.
+// Drops the entries that equal the provider's. An editor sends those back, and in the overlay they
+// would hide the values of the provider's next registration.
 Metadata Without(const Metadata& of_provider, Metadata given) {
   std::erase_if(given, [&](const auto& entry) {
     const auto own = of_provider.find(entry.first);
@@ -89,9 +90,9 @@ Metadata Without(const Metadata& of_provider, Metadata given) {
   return given;
 }
 
-Metadata OfOperator(const Metadata& given, const Place& place, const Overlay& old) {
+Metadata OfOperator(const Metadata& given, const AddressEntry& entry, const Overlay& old) {
   Metadata changes;
-  for (const Host& host : place.hosts) {
+  for (const Host& host : entry.hosts) {
     Metadata own = host.Decode().metadata;
     for (const auto& [name, value] : old.metadata) own.erase(name);
     changes.merge(Without(own, given));
@@ -99,8 +100,8 @@ Metadata OfOperator(const Metadata& given, const Place& place, const Overlay& ol
   return changes;
 }
 
-// As released, this also changes the instance itself, but not its provider's metadata. The overlay
-// keeps the change through the next registration.
+// As in earlier releases, this also changes the instance itself, but not its provider's metadata.
+// The overlay keeps the change through the next registration.
 absl::Status UpdatePersistent(const HttpRequest& request, const ServiceId& service,
                               bool has_overlays, Editable* keys) {
   ASSIGN_OR_RETURN(const Json json, PersistentIn(*keys));
@@ -129,19 +130,19 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
     of_python.cluster = kClusterOfPython;
     if (service->Find(of_python.Address()) != nullptr) given = std::move(of_python);
   }
-  const auto place = service->Find(given.Address());
+  const auto entry = service->Find(given.Address());
   // Nacos does not wrap the answer to a PATCH in v2.
   HttpAnswer ok = is_patch && request.ApiVersion() == 2 ? HttpAnswer::Text("ok") : OkFor(request);
   const bool is_ephemeral =
-      place == nullptr ? given.ephemeral : place->hosts.front().Decode().ephemeral;
+      entry == nullptr ? given.ephemeral : entry->hosts.front().Decode().ephemeral;
   const absl::Status format = CheckEphemeralFormat(*naming->parts.gate);
-  if (!is_ephemeral && (request.ApiVersion() < 3 || !format.ok() || place == nullptr)) {
+  if (!is_ephemeral && (request.ApiVersion() < 3 || !format.ok() || entry == nullptr)) {
     RETURN_IF_ERROR(Edit(request.client(), given.Key(id), [&](Editable* keys) {
       return UpdatePersistent(request, id, format.ok(), keys);
     }));
     return ok;
   }
-  if (is_patch && place == nullptr) return absl::NotFoundError("no matched ip found");
+  if (is_patch && entry == nullptr) return absl::NotFoundError("no matched ip found");
   if (!service->exists())
     return WithCodes(absl::InvalidArgumentError("service not found: " + id.FullName()), 400,
                      kInstanceError);
@@ -152,14 +153,15 @@ absl::StatusOr<HttpAnswer> UpdateInstance(Naming* naming, bool is_patch,
     Override(request, given, resets, &overlay);
     if (resets || !request["metadata"].empty())
       overlay.metadata =
-          place == nullptr ? given.metadata : OfOperator(given.metadata, *place, overlay);
+          entry == nullptr ? given.metadata : OfOperator(given.metadata, *entry, overlay);
     keys->overlay = overlay.Encode();
     return absl::OkStatus();
   }));
   return ok;
 }
 
-// The provider may have arrived since the mirror has seen the copy, and would never register again.
+// Writes or removes a mirror's persistent copy, but leaves a real instance alone. Its provider may
+// have arrived since the mirror saw the copy, and would never register again.
 absl::StatusOr<HttpAnswer> ChangeCopy(bool registers, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceId id, ServiceOf(request));
   ASSIGN_OR_RETURN(const Instance copy, InstanceOf(request));
@@ -207,16 +209,16 @@ absl::StatusOr<HttpAnswer> ChangeMetadata(Naming* naming, bool adds, const HttpR
   }
   ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
   std::vector<std::string> updated;
-  for (const auto& place : service->places) {
-    if (!addresses.empty() && !addresses.contains(place->address)) continue;
-    RETURN_IF_ERROR(Edit(request.client(), id.Prefix() + place->address, [&](Editable* keys) {
+  for (const auto& entry : service->entries) {
+    if (!addresses.empty() && !addresses.contains(entry->address)) continue;
+    RETURN_IF_ERROR(Edit(request.client(), id.Prefix() + entry->address, [&](Editable* keys) {
       Overlay overlay = Overlay::Decode(keys->overlay);
       for (const auto& [name, value] : metadata) overlay.metadata.erase(name);
       if (adds) overlay.metadata.insert(metadata.begin(), metadata.end());
       keys->overlay = overlay.Encode();
       return absl::OkStatus();
     }));
-    const Instance instance = place->hosts.front().Decode();
+    const Instance instance = entry->hosts.front().Decode();
     updated.push_back(
         JsonText(absl::StrCat(instance.ip, ":", instance.port, ":unknown:", instance.cluster,
                               instance.ephemeral ? ":ephemeral" : ":persist")));

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/nacos/instance.h"
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 
 namespace nacos {
 
@@ -33,11 +33,11 @@ absl::StatusOr<Metadata> MetadataOf(const HttpRequest& request);
 // A parameter that is missing or empty is taken from `old`. The fields of `first` go before all.
 absl::StatusOr<Instance> InstanceOf(const HttpRequest& request, const Json& old = {},
                                     Json first = {});
-// The same with only the ip, port and cluster.
+// Like InstanceOf, but reads only the ip, port and cluster.
 absl::StatusOr<Instance> AddressOf(const HttpRequest& request, const Json& first);
 bool NamesCluster(const HttpRequest& request);
 
-// In the form of the request's version of the API.
+// These wrap an answer as the request's version of the API does.
 HttpAnswer OkFor(const HttpRequest& request);
 HttpAnswer JsonFor(const HttpRequest& request, std::string json);
 

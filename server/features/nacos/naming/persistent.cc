@@ -31,7 +31,7 @@ void Deregister(const Client& client, const ServiceId& service,
     if (one.ephemeral) deletes.push_back(DeleteOp(one.Key(service) + kHealthySuffix));
   }
   const auto finish = [done, memory](const auto& response) { done(response.status()); };
-  // The audit log shows the method.
+  // A single delete uses DeleteRange, which says more in the audit log than Txn.
   if (deletes.size() == 1)
     return client.Call<etcdserverpb::DeleteRangeResponse>(
         kDeleteMethod, deletes[0].request_delete_range(), finish);

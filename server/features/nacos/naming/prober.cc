@@ -18,13 +18,13 @@
 namespace nacos {
 namespace {
 
-// A step takes this time, so these two bound the rate.
+// A step lasts kProbePatience, so these two constants bound the rate of probes.
 constexpr size_t kProbesPerStep = 200;
 constexpr base::Duration kProbePatience = std::chrono::seconds(1);
 constexpr base::Duration kRoundPause = std::chrono::seconds(2);
-// As in Nacos.
+// As in Nacos, health changes after so many results in a row, or at once after a refusal.
 constexpr int kResultsForChange = 3;
-constexpr size_t kDoubtsMax = 100'000;
+constexpr size_t kStreaksMax = 100'000;
 constexpr int kSlashesOfService = 6;
 
 }  // namespace
@@ -47,7 +47,7 @@ void Prober::Stop() {
 
 base::Duration Prober::Step() {
   const raft::NodeStatus status = parts_.gate->replica().status();
-  if (next_key_.empty()) last_doubts_ = std::exchange(doubts_, {});
+  if (next_key_.empty()) last_streaks_ = std::exchange(streaks_, {});
   std::vector<Target> targets;
   if (status.leader != status.self || !parts_.backend->check_serving().ok() ||
       !parts_.gate->CheckInCharge().ok() ||
@@ -120,9 +120,9 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   const bool healthy = result == ProbeResult::kPassed;
   if (result == ProbeResult::kNotTried || healthy == target.instance.healthy) return;
   const size_t hash = std::hash<std::string>()(target.key);
-  const int in_a_row = 1 + (last_doubts_.contains(hash) ? last_doubts_.at(hash) : 0);
+  const int in_a_row = 1 + (last_streaks_.contains(hash) ? last_streaks_.at(hash) : 0);
   if (in_a_row < kResultsForChange && result != ProbeResult::kRefused) {
-    if (doubts_.size() < kDoubtsMax) doubts_[hash] = in_a_row;
+    if (streaks_.size() < kStreaksMax) streaks_[hash] = in_a_row;
     return;
   }
   const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
@@ -131,7 +131,7 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;
   etcdserverpb::InternalRaftRequest command;
-  // A leader that was cut off may have reached no instance either.
+  // The write is valid only in this term: a leader that was cut off may reach no instance either.
   command.set_in_term(term.value());
   // Neither a policy nor a full quota may keep a dead instance in rotation.
   command.set_unlimited(is_wider);

@@ -48,7 +48,7 @@ class Prober {
   // Returns the pause before the next step.
   base::Duration Step();
   std::optional<Probe> ProbeOf(const Instance& instance, const ClusterSettings& cluster) const;
-  // Finds the next few, and moves next_key_.
+  // Finds the targets of the next step, and moves next_key_.
   absl::Status FindTargets(const store::View& view, std::vector<Target>* targets);
   void Judge(Target target, ProbeResult result, raft::Term term);
 
@@ -58,8 +58,8 @@ class Prober {
   std::string next_key_;
   // By the hash of a key: how many results in a row differ from its health, in the last round and
   // in this one.
-  std::map<size_t, int> last_doubts_;
-  std::map<size_t, int> doubts_;
+  std::map<size_t, int> last_streaks_;
+  std::map<size_t, int> streaks_;
   std::atomic<int64_t> passed_ = 0;
   std::atomic<int64_t> failed_ = 0;
   base::Worker worker_;

@@ -50,7 +50,7 @@ int Connect(int fd, const Probe& probe) {
   return connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to);
 }
 
-// Empty if the head has none. Requires: the name is in lower case.
+// Returns the value of a header, or "". Requires: `name` is in lower case.
 std::string FieldOf(const std::string& head, const std::string& name) {
   const size_t line = absl::AsciiStrToLower(head).find("\n" + name + ":");
   if (line == std::string::npos) return "";
@@ -59,7 +59,7 @@ std::string FieldOf(const std::string& head, const std::string& name) {
       absl::StripAsciiWhitespace(head.substr(value, head.find('\n', value) - value)));
 }
 
-// Empty unless the location is on the same server, because no flag has allowed another.
+// The request that follows a redirect. Empty for another server, which no flag has allowed.
 std::string RequestFor(std::string location, const std::string& request, int port) {
   const size_t path = request.find(' ') + 1;
   const size_t rest = request.find(' ', path);
@@ -149,7 +149,7 @@ class Attempt {
     const std::string location = FieldOf(head_, "location");
     if (location.empty()) return false;
     probe_.request = RequestFor(location, probe_.request, probe_.port);
-    // The instance lives, and has said nothing against its health.
+    // The redirect cannot be followed, but the instance has answered and has reported no failure.
     if (probe_.request.empty()) return End(ProbeResult::kPassed);
     ++redirects_;
     close(fd_);
@@ -195,7 +195,7 @@ void RunProbes(std::map<Probe, ProbeResult>* probes, const std::function<bool()>
     if (!attempts.emplace_back(&probe, &result).Begin()) attempts.pop_back();
   }
   for (bool is_last = false; !attempts.empty() && !is_last;) {
-    // One more look follows, because this thread may not have run for a while.
+    // One more poll follows the deadline, because this thread may not have run for a while.
     is_last = is_over();
     std::vector<pollfd> awaited;
     awaited.reserve(attempts.size());

@@ -56,8 +56,8 @@ absl::StatusOr<HttpAnswer> GetTargets(Naming* naming, const HttpRequest& request
     if (!name.empty() && id.name != name && id.name != path[3]) return absl::OkStatus();
     ASSIGN_OR_RETURN(const ServiceRef service, naming->cache.Ask(request.client(), id));
     RETURN_IF_ERROR(memory.TrySet(json.capacity() + service->json_bytes));
-    for (const auto& place : service->places) {
-      for (const Host& host : place->hosts)
+    for (const auto& entry : service->entries) {
+      for (const Host& host : entry->hosts)
         absl::StrAppend(&json, json.size() > 1 ? "," : "", TargetOf(host.Decode()));
     }
     if (json.size() > kTargetsBytesMax)

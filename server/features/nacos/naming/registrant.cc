@@ -14,7 +14,7 @@ namespace {
 
 // The time in which a living connection answers a probe and writes its spare key.
 constexpr base::Duration kSpareTime = std::chrono::seconds(1);
-// One delete of a prefix makes all connections repair at once.
+// Bounds the repairs under way, because one delete of a prefix makes all connections repair.
 constexpr size_t kRepairBytesMax = 4 << 20;
 constexpr size_t kNotedPrefixBytes = 48;
 // A delete of keys on this lease only checks the right. The server grants positive ids.
@@ -82,7 +82,7 @@ const Client& Registrant::ClientOfWrite() {
   return queue_.current()->is_repair ? *client_ : *queue_.current()->registration.client;
 }
 
-std::vector<std::string> Registrant::EndangeredKeys() {
+std::vector<std::string> Registrant::KeysOnEarlierLeases() {
   std::vector<std::string> keys;
   for (const auto& [key, value] : queue_.current()->registration.values) {
     if (!permitted_.contains(key) && !EarlierKeysOf(*parts_.state, key, lease_).empty())
@@ -94,10 +94,10 @@ std::vector<std::string> Registrant::EndangeredKeys() {
 Room Registrant::RoomOfWrite() {
   const std::string& prefix = queue_.current()->registration.prefix;
   const auto held = held_.find(prefix);
-  const bool takes_over = (held == held_.end() || held->second.values.empty()) &&
+  const bool moves_keys = (held == held_.end() || held->second.values.empty()) &&
                           denied_.size() < kBatchMax && !denied_.contains(HashOf(prefix)) &&
-                          !EndangeredKeys().empty();
-  return takes_over ? Room::kUncounted : Room::kWithMargin;
+                          !KeysOnEarlierLeases().empty();
+  return moves_keys ? Room::kUncounted : Room::kWithMargin;
 }
 
 void Registrant::Try() {
@@ -123,7 +123,8 @@ WritePlan Registrant::Plan(const WriteQueue::Write& write) {
     return planner.Repair(queue_.WaitingIn(registration.prefix),
                           parts_.gate->options().format() >= store::kFormatOfWiderRegistry);
   WritePlan plan = planner.Register(registration.values);
-  // Later, the lease of an earlier connection has ended, and the key is another client's.
+  // A deregistration also deletes the key that the client's earlier connection may have left. After
+  // kSessionTtl that connection's lease has ended, so the key must be another client's.
   const bool may_have_left_key = held_.at(registration.prefix).values.empty() &&
                                  !registration.left_key.empty() &&
                                  !left_.contains(HashOf(registration.prefix)) &&
@@ -144,7 +145,7 @@ void Registrant::Send() {
     return ClientOfWrite().Call<etcdserverpb::TxnResponse>(
         kTxnMethod, command.txn(), [done](const auto& written) { done(written.status()); },
         RoomOfWrite());
-  // The margin has admitted the takeover that this spare key answers.
+  // The spare key may exceed the quota, as did the write by which another connection took our key.
   KeepAsServer(*parts_.gate, std::move(command), done);
 }
 
@@ -157,7 +158,8 @@ void Registrant::OnGranted(const absl::StatusOr<int64_t>& lease) {
 }
 
 void Registrant::OnWritten(const absl::Status& outcome) {
-  // No old token, lack of room or newer schema may end what the client has registered.
+  // If a spare key is refused for an old token, lack of space or a newer schema, the server writes
+  // it in its own name. Otherwise a registered instance could vanish.
   const bool may_pass = IsRefusalOfToken(outcome) || absl::IsResourceExhausted(outcome) ||
                         absl::IsInvalidArgument(outcome);
   if (attempt_->plan.makes_spares && may_pass && !std::exchange(attempt_->is_by_server, true))
@@ -166,15 +168,15 @@ void Registrant::OnWritten(const absl::Status& outcome) {
   owners_->repair_bytes -= attempt.repair_bytes;
   WritePlan& plan = attempt.plan;
   const std::string& prefix = queue_.current()->registration.prefix;
-  Holding& held = held_.at(prefix);
+  HeldKeys& held = held_.at(prefix);
   if (outcome.ok()) {
     client_ = ClientOfWrite().shared_from_this();
-    if (HasTakenOver(*parts_.state, plan)) stays_until_ = parts_.gate->Now() + kSpareTime;
+    if (HasDisplacedAnother(*parts_.state, plan)) stays_until_ = parts_.gate->Now() + kSpareTime;
     if (plan.values.empty() && !queue_.current()->is_repair) Note(prefix, &left_);
     for (const std::string& key : plan.touched) held.doubtful.erase(key);
     for (const auto& [key, value] : plan.values) held.doubtful.erase(key);
-    // Somebody may have deleted them before they had an owner here.
-    for (const auto& [key, version] : plan.taken) attempt.changed.insert(key);
+    // Check the acquired keys again: they may have been deleted before Hold records their owner.
+    for (const auto& [key, version] : plan.acquired) attempt.changed.insert(key);
     Hold(prefix, std::move(plan.values));
   } else if (IsInDoubt(outcome)) {
     held.doubtful.merge(plan.touched);
@@ -196,13 +198,13 @@ void Registrant::OnFailure(const absl::Status& failure) {
       session_->OnEnd(absl::UnavailableError(failure.message()));
     return queue_.Finish(failure);
   }
-  if (!IsLasting(failure)) return queue_.Postpone(failure, parts_.gate->Now());
+  if (!IsLastingRefusal(failure)) return queue_.Postpone(failure, parts_.gate->Now());
   queue_.current()->unchecked_refusal = failure;
   CheckRights();
 }
 
 void Registrant::CheckRights() {
-  const std::vector<std::string> keys = EndangeredKeys();
+  const std::vector<std::string> keys = KeysOnEarlierLeases();
   if (keys.empty()) return OnRightsChecked(keys);
   ClientOfWrite().Call<etcdserverpb::TxnResponse>(
       kTxnMethod, CheckOfWriteRights(keys),
@@ -213,7 +215,7 @@ void Registrant::CheckRights() {
 }
 
 void Registrant::OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys) {
-  if (!keys.ok() && !IsLasting(keys.status())) return OnFailure(keys.status());
+  if (!keys.ok() && !IsLastingRefusal(keys.status())) return OnFailure(keys.status());
   KeysByLease needed;
   for (const std::string& key : keys.value_or(std::vector<std::string>())) {
     if (AddNeededKeys(*parts_.state, key, queue_.current()->registration.values.at(key), lease_,
@@ -261,7 +263,7 @@ bool Registrant::Defers(const std::string& key) {
 void Registrant::OnLost(const std::string& key) {
   if (Defers(key)) return;
   EnqueueLost();
-  // The client may have given this connection up, and deregistered on another one.
+  // Probe first: the client may have given this connection up, and deregistered on another one.
   if (lost_.empty()) {
     lost_at_ = parts_.gate->Now();
     session_->Probe();
@@ -271,7 +273,7 @@ void Registrant::OnLost(const std::string& key) {
 
 void Registrant::Compare(const std::string& key, std::string_view value) {
   if (Defers(key)) return;
-  Holding& held = held_[std::string(InstanceKey::Of(key).prefix)];
+  HeldKeys& held = held_[std::string(InstanceKey::Of(key).prefix)];
   if (const auto own = held.values.find(key); own != held.values.end() && own->second == value)
     return;
   if (held.doubtful.size() < kBatchMax) held.doubtful.insert(key);
@@ -288,11 +290,11 @@ void Registrant::Tick() {
 }
 
 int64_t Registrant::End() {
-  // The write may be a takeover.
-  if (attempt_ && !attempt_->plan.taken.empty()) stays_until_ = parts_.gate->Now() + kSpareTime;
+  // The write that is under way may take a key from another connection.
+  if (attempt_ && !attempt_->plan.acquired.empty()) stays_until_ = parts_.gate->Now() + kSpareTime;
   if (attempt_) owners_->repair_bytes -= attempt_->repair_bytes;
   queue_.FailAll(absl::UnavailableError("datum: the stream has ended"));
-  for (const auto& [prefix, holding] : held_) Hold(prefix, {});
+  for (const auto& [prefix, held_keys] : held_) Hold(prefix, {});
   owners_->by_lease.erase(lease_);
   return lease_;
 }

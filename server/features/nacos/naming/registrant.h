@@ -2,7 +2,9 @@
 //
 // registrant.h: keeps the datums of one gRPC connection equal to what it has registered.
 //
-// WriteQueue chooses the next write, and WritePlanner its operations. This class makes the calls.
+// WriteQueue chooses the next write, and WritePlanner its operations. This class makes the calls. A
+// key belongs to an address, so a new connection can displace an older one. If the older connection
+// still lives, it writes its instance to a spare key, ADDRESS+session.LEASE.
 //
 // Threads: that of its loop. Memory: it is claimed on the account of the client.
 
@@ -36,7 +38,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
     // The keys point into the registrants.
     std::set<std::pair<std::string_view, Registrant*>> by_key;
     std::map<int64_t, Registrant*> by_lease;
-    // The values of their repairs that are under way. No request has claimed the copies of those.
+    // The bytes of all repairs that are under way. No request has claimed that memory.
     size_t repair_bytes = 0;
   };
 
@@ -47,18 +49,18 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // Writes the key again, once the client has shown that it is still there.
   // If another connection has the key by then, it writes a spare one.
   void OnLost(const std::string& key);
-  // The same if this datum on its lease is not what it has written, as after a rollback.
+  // Calls OnLost if a key on this lease lacks the value that was written, as after a rollback.
   void Compare(const std::string& key, std::string_view value);
   // Renews the lease, and goes on after failures. To be called several times a second.
   void Tick();
-  // Adds the keys of other leases that stand for its instances while these have no room.
+  // Adds the keys of earlier leases that keep the client's instances listed in a full store.
   void AddEarlierKeys(KeysByLease* needed);
-  // Answers those that wait. Returns the lease, or 0. It must be the last call.
+  // Fails the requests that wait. Returns the lease, or 0. It must be the last call.
   int64_t End();
 
-  // Until then its keys must stay, because they may stand for a connection without a spare key.
+  // Keys must stay until then, so that a displaced connection has time to write its spare key.
   base::TimePoint stays_until() const { return stays_until_; }
-  bool has_taken_over() const { return stays_until_ != base::TimePoint::min(); }
+  bool has_displaced_another() const { return stays_until_ != base::TimePoint::min(); }
   int64_t lease() const { return lease_; }
   Session& session() const { return *session_; }
 
@@ -66,7 +68,7 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   // A Txn that is under way.
   struct Attempt {
     WritePlan plan;
-    // Its keys that have changed meanwhile. It may be the cause itself.
+    // The plan's keys that have changed meanwhile, perhaps by this very Txn.
     std::set<std::string> changed;
     bool is_by_server = false;
     size_t repair_bytes = 0;
@@ -87,18 +89,19 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   void Try();
   WritePlan Plan(const WriteQueue::Write& write);
   void Send();
-  // The quota refuses a write before its rights are checked, and a stranger must renew no lease.
+  // The quota refuses a write before its rights are checked. So this checks them, or a client
+  // without rights could make the member renew an earlier lease.
   void CheckRights();
   void OnGranted(const absl::StatusOr<int64_t>& lease);
   void OnWritten(const absl::Status& outcome);
   void OnRightsChecked(const absl::StatusOr<std::vector<std::string>>& keys);
   void OnFailure(const absl::Status& failure);
   const Client& ClientOfWrite();
-  // Its keys that only other leases have, unless the member already renews those.
-  std::vector<std::string> EndangeredKeys();
+  // The write's keys that exist only on other leases, unless the member already renews those.
+  std::vector<std::string> KeysOnEarlierLeases();
   Room RoomOfWrite();
 
-  // True if the end of the attempt will look at this key again.
+  // If the Txn under way writes this key, notes the key for a check after it, and returns true.
   bool Defers(const std::string& key);
   void Note(const std::string& prefix, SomePrefixes* prefixes);
   void SetLease(int64_t lease);
@@ -109,25 +112,27 @@ class Registrant : public std::enable_shared_from_this<Registrant> {
   Owners* const owners_;
   EarlierLeases* const earlier_;
   const std::shared_ptr<Session> session_;
-  // That of the last successful call, with its token.
+  // The sender of the last successful call. Repairs use its token.
   std::shared_ptr<const Client> client_;
   int64_t lease_ = 0;
   base::TimePoint renew_at_;
-  // Keys that have no room and that other leases have, and that the client may write.
+  // Keys that the client may write, but for which the store has no space. The member renews the
+  // earlier leases that still hold them.
   std::set<std::string> permitted_;
-  // When it has connected, or has last needed a key of an earlier lease.
+  // When the client connected, or last needed a key of an earlier lease.
   base::TimePoint came_back_at_;
   WriteQueue queue_;
   std::optional<Attempt> attempt_;
   // By prefix.
-  std::map<std::string, Holding> held_;
-  // Prefixes that wait for the answer to a probe.
+  std::map<std::string, HeldKeys> held_;
+  // The services that have lost keys. Their repair waits until the client answers a probe.
   std::set<std::string> lost_;
   base::TimePoint lost_at_;
   base::TimePoint stays_until_ = base::TimePoint::min();
-  // Where it has deregistered. There, `left_key` is another client's.
+  // The services in which this connection has deregistered. There, `left_key` is another client's.
   SomePrefixes left_;
-  // Where a right or a schema has refused a write. The client must not repeat that without a limit.
+  // The services in which a right or a schema has refused a write. Further writes there count
+  // towards the limits of requests, so that the client cannot repeat them without end.
   SomePrefixes denied_;
   size_t bytes_ = 0;
   rpc::MemoryClaim memory_;

@@ -15,7 +15,7 @@ namespace nacos {
 namespace {
 
 constexpr base::Duration kTickPause = std::chrono::milliseconds(100);
-// Below the timeout of clients.
+// A longer delay of this thread counts as a stall. It is below the timeout of clients.
 constexpr base::Duration kStall = std::chrono::seconds(2);
 // A client may close its old connection so long after it has given up on this member.
 constexpr base::Duration kAfterTrouble = std::chrono::seconds(10);
@@ -28,11 +28,11 @@ constexpr base::Duration kSecondReconnect = std::chrono::seconds(15);
 // Java's client registers again by a timer of 3 s.
 constexpr base::Duration kTimeToRegister = std::chrono::seconds(7);
 
-// A client may reconnect twice for one failure, and close the connection that has just taken its
-// instances over. Python's then registers again only after 30 s.
+// When the instances of a closed connection end. A client may reconnect twice for one failure, and
+// close the connection to which its keys have just moved. Python's registers again after 30 s.
 base::TimePoint EndOfClosed(const Registrant& registrant, base::TimePoint now) {
   const Session& session = registrant.session();
-  if (!registrant.has_taken_over() || now >= session.opened_at() + kSecondReconnect)
+  if (!registrant.has_displaced_another() || now >= session.opened_at() + kSecondReconnect)
     return std::max(now, registrant.stays_until());
   const bool is_python = session.identity().user_agent.starts_with("Nacos-Python-Client");
   return now + (is_python ? kSessionTtl : kTimeToRegister);
@@ -50,7 +50,7 @@ void Registrar::Change(const std::shared_ptr<Session>& session, Registration reg
   const StatusDone done = registration.done;
   session->Hear();
   const bool posted = loop_.Post([this, session, registration = std::move(registration)]() mutable {
-    if (session->is_closed() || session->was_dismissed())
+    if (session->is_closed() || session->was_ended_by_server())
       return registration.done(absl::UnavailableError("datum: the stream has ended"));
     // The thread has slept, which is no stall.
     if (connections_.empty()) tick_at_ = parts_.gate->Now();
@@ -69,9 +69,9 @@ void Registrar::Drop(const std::shared_ptr<Session>& session) {
     const int64_t lease = connection.mapped().registrant->End();
     NoteTrouble();
     const base::TimePoint now = parts_.gate->Now();
-    const bool may_have_fled =
+    const bool may_have_failed_over =
         session->opened_at() < troubled_at_ && now < troubled_at_ + kAfterTrouble;
-    if (!session->was_dismissed() && !may_have_fled)
+    if (!session->was_ended_by_server() && !may_have_failed_over)
       Revoke(lease, EndOfClosed(*connection.mapped().registrant, now));
   });
 }
@@ -160,13 +160,13 @@ base::TimePoint Registrar::Step() {
   for (auto next = connections_.begin(); next != connections_.end();) {
     const auto one = next++;
     Registrant& registrant = *one->second.registrant;
-    const bool was_dismissed = registrant.session().was_dismissed();
-    if (!was_dismissed && Watch(&one->second)) {
+    const bool was_ended_by_server = registrant.session().was_ended_by_server();
+    if (!was_ended_by_server && Watch(&one->second)) {
       registrant.Tick();
       continue;
     }
     const int64_t lease = registrant.End();
-    if (!was_dismissed) Revoke(lease, now);
+    if (!was_ended_by_server) Revoke(lease, now);
     registrant.session().OnEnd(absl::UnavailableError("datum: the client has not answered"));
     connections_.erase(one);
   }

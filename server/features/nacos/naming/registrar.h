@@ -2,8 +2,8 @@
 //
 // registrar.h: decides how long the instances of each gRPC connection live.
 //
-// They end at once if the client closes its connection, or stays silent. If this member may be the
-// reason, they stay until their lease ends, so that the client can take them over elsewhere.
+// The instances end at once if the client closes its connection, or stays silent. If this member
+// may be the reason, they stay until their lease ends, so that the client can move elsewhere.
 //
 // Threads: any.
 
@@ -26,12 +26,12 @@ class Registrar {
 
   void Change(const std::shared_ptr<Session>& session, Registration registration);
   void Drop(const std::shared_ptr<Session>& session);
-  // Those of the clients of this member.
+  // Says which of these leases, and which of their keys, this member's clients need.
   void ListNeeds(const std::vector<int64_t>& leases, const Client::Done<Needs>& done);
-  // The instances stay.
+  // Leaves the instances registered, so that their clients can move to another member.
   void Stop();
 
-  // The owner starts it. Its names are the keys of sessions.
+  // The owner starts the loop, and tells it the changed keys of sessions.
   ChangeLoop& loop() { return loop_; }
 
  private:
@@ -44,9 +44,9 @@ class Registrar {
   void OnChanges(const std::vector<std::string>& keys);
   base::TimePoint Step();
   void NoteTrouble();
-  // False if the client is dead.
+  // Probes a silent client. Returns false if the client counts as dead.
   bool Watch(Connection* connection) const;
-  // Not before `from`.
+  // Revokes the lease, but not before `from`.
   void Revoke(int64_t lease, base::TimePoint from);
 
   const NamingParts& parts_;

@@ -53,9 +53,9 @@ absl::StatusOr<ServiceRef> ServiceCache::Load(const std::string& prefix,
                                                                           datum.mod_revision.main,
                                                                           datum.lease != 0);
                                           }));
-        ASSIGN_OR_RETURN(const store::Ancestry history, store::ReadAncestry(*view->reader));
+        ASSIGN_OR_RETURN(const store::Ancestry ancestry, store::ReadAncestry(*view->reader));
         Service built = builder.Finish();
-        built.begun_at_ms = history.begun_at_ms();
+        built.begun_at_ms = ancestry.begun_at_ms();
         service = std::make_shared<const Service>(std::move(built));
         return absl::OkStatus();
       })));
@@ -105,7 +105,7 @@ void ServiceCache::Read(const Client& client, const ServiceId& id,
 
 void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, const Instance& given,
                                   const Client::Done<std::vector<Instance>>& done) {
-  // Nothing has claimed the memory for copies of its metadata.
+  // Copies only the address, because no claim covers the memory for copies of the metadata.
   const Instance named = {
       .ip = given.ip, .port = given.port, .cluster = given.cluster, .ephemeral = given.ephemeral};
   const auto find = [named, done](const absl::StatusOr<ServiceRef>& service) {
@@ -113,9 +113,9 @@ void ServiceCache::FindInClusters(const Client& client, const ServiceId& id, con
     if (!service.ok())
       return IsRefusal(service.status()) ? done(std::vector{named}) : done(service.status());
     std::vector<Instance> found;
-    for (const Place* place : (*service)->FindInClusters(named)) {
+    for (const AddressEntry* entry : (*service)->FindInClusters(named)) {
       if (found.size() < kBatchMax)
-        found.emplace_back(named).cluster = place->hosts.front().cluster;
+        found.emplace_back(named).cluster = entry->hosts.front().cluster;
     }
     done(found.empty() ? std::vector{named} : found);
   };

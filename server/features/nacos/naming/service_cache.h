@@ -50,7 +50,7 @@ class ServiceCache {
   // Only for jobs of Backend::run_blocking.
   absl::StatusOr<ServiceRef> Ask(const Client& client, const ServiceId& id);
 
-  // For the apply thread, before a read can have waited for the change.
+  // The apply thread calls these before a linearizable read can have waited for the change.
   void Outdate(const std::string& prefix);
   void OutdateAll();
 

@@ -35,7 +35,7 @@ absl::StatusOr<std::vector<std::string>> FoldersBelow(const Client& client,
     }
     folder.set_page(page.next());
   } while (!folder.page().empty() && found.size() < kServicesMax);
-  // Folder hides what the client may not read. Range refuses it, and so tells that from none.
+  // Folder hides unreadable keys. A Range is refused instead, and so tells "no right" from "empty".
   if (found.empty()) {
     etcdserverpb::RangeRequest probe;
     probe.set_key(folder.prefix());

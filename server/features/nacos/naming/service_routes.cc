@@ -109,7 +109,7 @@ absl::StatusOr<HttpAnswer> UpdateService(Naming* naming, const HttpRequest& requ
 
 absl::StatusOr<HttpAnswer> DeleteService(Naming* naming, const HttpRequest& request) {
   ASSIGN_OR_RETURN(const ServiceRef service, ExistingService(naming, request));
-  if (!service->places.empty())
+  if (!service->entries.empty())
     return WithCodes(
         absl::InvalidArgumentError("the service still has instances: " + service->id.FullName()),
         400, kServiceInUse);
@@ -151,9 +151,9 @@ absl::StatusOr<HttpAnswer> GetService(Naming* naming, const HttpRequest& request
   }
   if (request.ApiVersion() == 3) json.Text("namespaceId", service->id.tenant);
   if (is_v1) return JsonFor(request, json.Raw("clusters", JsonList(clusters)).Finish());
-  json.Flag("ephemeral", service->places.empty()
+  json.Flag("ephemeral", service->entries.empty()
                              ? settings.ephemeral
-                             : service->places.front()->hosts.front().Decode().ephemeral);
+                             : service->entries.front()->hosts.front().Decode().ephemeral);
   return JsonFor(request, json.Raw("clusterMap", by_name.Finish()).Finish());
 }
 

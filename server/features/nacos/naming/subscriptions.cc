@@ -51,21 +51,21 @@ Subscriptions::Rendered Subscriptions::Render(const Service& service,
 }
 
 void Subscriptions::Serve(const Client& client, std::shared_ptr<Session> session,
-                          const ServiceId& id, InstanceFilter filter, Wish wish, Done done) {
+                          const ServiceId& id, InstanceFilter filter, Action action, Done done) {
   const std::string prefix = id.Prefix();
-  // Before the read, which could end after that of a later subscribe.
-  if (wish == Wish::kUnsubscribe) {
+  // Unsubscribe before the read, which could end after the read of a later subscribe.
+  if (action == Action::kUnsubscribe) {
     loop_.Post([=, this] {
       const auto found = subscribers_.find(session.get());
       if (found != subscribers_.end()) Unsubscribe(&found->second, prefix, filter.clusters);
     });
   }
   const bool is_ordered =
-      wish == Wish::kSubscribe || (session != nullptr && session->has_service_pushes());
-  auto answer = [this, prefix, wish, session = std::move(session), filter = std::move(filter)](
+      action == Action::kSubscribe || (session != nullptr && session->has_service_pushes());
+  auto answer = [this, prefix, action, session = std::move(session), filter = std::move(filter)](
                     const store::Caller& caller) -> absl::StatusOr<std::string> {
     ASSIGN_OR_RETURN(const ServiceRef service, cache_->Get(prefix));
-    if (wish != Wish::kSubscribe) return service->Info(filter, service->List(filter));
+    if (action != Action::kSubscribe) return service->Info(filter, service->List(filter));
     Rendered list = Render(*service, filter);
     RETURN_IF_ERROR(Subscribe(session, caller, *service, list));
     return std::move(list.info);
@@ -79,7 +79,7 @@ void Subscriptions::Serve(const Client& client, std::shared_ptr<Session> session
         if (!loop_.Post([=] { done(answer(*caller)); }))
           done(server::ErrorStatus(server::WireError::kStopped));
       },
-      wish == Wish::kSubscribe ? Reader::kSubscription : Reader::kQuery);
+      action == Action::kSubscribe ? Reader::kSubscription : Reader::kQuery);
 }
 
 absl::Status Subscriptions::Subscribe(const std::shared_ptr<Session>& session,
@@ -163,13 +163,13 @@ void Subscriptions::OnChanges(const std::vector<std::string>& prefixes) {
 
 base::TimePoint Subscriptions::Step() {
   const base::TimePoint now = clock_->Now();
-  // Requests get their turn in between.
+  // The loop ends after kGatherPause, so that requests get their turn in between.
   while (!due_.empty() && due_.begin()->first <= now && clock_->Now() < now + kGatherPause) {
     const std::string prefix = due_.extract(due_.begin()).value().second;
     Topic& topic = topics_.at(prefix);
     topic.due_at = base::kForever;
     if (Refresh(prefix, &topic).ok()) continue;
-    // They would miss a change, so they must go to another member.
+    // The subscribers would miss a change, so they must go to another member.
     for (const auto& [key, subscription] : topic.subscriptions)
       key.second->session->OnEnd(server::ErrorStatus(server::WireError::kStateLost));
   }
@@ -202,7 +202,7 @@ absl::Status Subscriptions::Refresh(const std::string& prefix, Topic* topic) {
       subscription.is_owed = MustWait(session, subscription.push, service->json_bytes);
       if (subscription.is_owed) {
         if (repeats) subscription.list_hash = 0;
-        // A lost acknowledgement must not silence it for good.
+        // A lost acknowledgement must not stop this subscriber's pushes for good.
         subscription.repeat_at = std::min(subscription.repeat_at, began + kAcknowledgePatience);
         subscription.may_be_overtaken = false;
         Schedule(prefix, topic, began + 2 * kGatherPause);
@@ -216,7 +216,7 @@ absl::Status Subscriptions::Refresh(const std::string& prefix, Topic* topic) {
         Push(service->id, *list, session, &subscription);
       }
     }
-    // A little late, so that one walk serves many.
+    // The repeat comes a little late, so that one pass over the topic serves many subscribers.
     if (subscription.repeat_at != base::kForever)
       Schedule(prefix, topic, subscription.repeat_at + kRepeatSlack);
   }

@@ -31,33 +31,33 @@ class Subscriptions {
  public:
   // Gets Nacos's ServiceInfo.
   using Done = Client::Done<std::string>;
-  enum class Wish { kQuery, kSubscribe, kUnsubscribe };
+  enum class Action { kQuery, kSubscribe, kUnsubscribe };
 
   // The pointers must outlive this object.
   Subscriptions(ServiceCache* cache, const server::State* state, const base::Clock* clock);
 
   // A client subscribes to a service once for each text of `filter.clusters`.
   void Serve(const Client& client, std::shared_ptr<Session> session, const ServiceId& id,
-             InstanceFilter filter, Wish wish, Done done);
+             InstanceFilter filter, Action action, Done done);
   void Drop(const std::shared_ptr<Session>& session);
 
   // Adds the subscribers of a prefix to `list`.
   void List(std::string prefix, int entries_max, datum::console::MemberWatchers list,
             const std::function<void(const datum::console::MemberWatchers&)>& done);
 
-  // The owner starts it. Its names are prefixes.
+  // The owner starts the loop, and tells it the prefixes of changed services.
   ChangeLoop& loop() { return loop_; }
 
  private:
   struct Subscription {
     base::TimePoint made_at;
-    // Of the last push.
+    // The number of the last push, and the hash of its list.
     int64_t push = 0;
     size_t list_hash = 0;
-    // When it is repeated, unless it was acknowledged.
+    // When the push is repeated, unless the client has acknowledged it.
     base::TimePoint repeat_at = base::kForever;
     int repeats = 0;
-    // The answer to the subscribe travels on another stream, and the client may handle it later.
+    // The client may handle the older answer to its subscribe after this push, so repeat the push.
     bool may_be_overtaken = false;
     // A push had to wait.
     bool is_owed = false;
@@ -76,13 +76,13 @@ class Subscriptions {
   };
 
   struct Topic {
-    // By clusters first, so that one list at a time is enough for all.
+    // Sorted by the filter of clusters, so that each list is rendered only once.
     std::map<std::pair<std::string, Subscriber*>, Subscription> subscriptions;
     bool has_changed = false;
     int64_t revision = 0;
     // Changes are gathered until then.
     base::TimePoint rests_until = base::TimePoint::min();
-    // Its place in due_.
+    // The topic's time in due_.
     base::TimePoint due_at = base::kForever;
   };
 

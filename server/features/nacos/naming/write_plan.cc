@@ -31,7 +31,7 @@ bool FitsAgain(const server::State& state, const std::string& key) {
   const auto is_above = [](int64_t use, int64_t most) { return most != 0 && use > most; };
   const auto refuses = [&](const store::LimitState& one) {
     store::Use use = {one.keys(), one.bytes() + one.retained_bytes()};
-    // Another write may take its place, and under a retention rule it goes on counting.
+    // Count the key once more: another write may take its space, or a retention rule may keep it.
     store::CountDatum(one.limit(), {key, stored.writer, stored.value.size()}, 1, &use);
     return use.keys > one.keys() && (is_above(use.keys, one.limit().keys_max()) ||
                                      is_above(use.bytes, one.limit().bytes_max()));
@@ -59,8 +59,8 @@ std::map<int64_t, std::string> KeysOfAddress(const server::State& state, const s
 }
 
 WritePlan WritePlanner::Register(SessionValues wanted) const {
-  // A spare key has passed the limits, so its delete must not make room for a further instance.
-  for (const auto& [key, value] : holding_.values) {
+  // A spare key stays spare. It was exempt from limits, so its delete must not free room for more.
+  for (const auto& [key, value] : held_keys_.values) {
     if (key.ends_with(kSessionSuffix)) continue;
     if (auto one = wanted.extract(SessionKeyOf(key))) wanted[key] = std::move(one.mapped());
   }
@@ -71,14 +71,14 @@ WritePlan WritePlanner::Repair(const SessionValues& waiting, bool may_share) con
   SessionValues values;
   std::set<std::string> unwanted = OwnKeys();
   std::erase_if(unwanted, [&](const std::string& key) {
-    return waiting.contains(key) && !holding_.values.contains(key);
+    return waiting.contains(key) && !held_keys_.values.contains(key);
   });
   bool makes_spares = false;
-  for (const auto& [key, value] : holding_.values) {
+  for (const auto& [key, value] : held_keys_.values) {
     const int64_t lease = ReadKey(state_, key).lease;
     const bool is_taken =
         may_share && lease != 0 && lease != lease_ && key.ends_with(kSessionSuffix);
-    if (is_taken && !holding_.doubtful.contains(key)) unwanted.erase(key);
+    if (is_taken && !held_keys_.doubtful.contains(key)) unwanted.erase(key);
     values[is_taken ? absl::StrCat(key, ".", absl::Hex(lease_)) : key] = value;
     makes_spares |= is_taken;
   }
@@ -88,8 +88,8 @@ WritePlan WritePlanner::Repair(const SessionValues& waiting, bool may_share) con
 }
 
 std::set<std::string> WritePlanner::OwnKeys() const {
-  std::set<std::string> keys = holding_.doubtful;
-  for (const auto& [key, value] : holding_.values) keys.insert(key);
+  std::set<std::string> keys = held_keys_.doubtful;
+  for (const auto& [key, value] : held_keys_.values) keys.insert(key);
   return keys;
 }
 
@@ -98,12 +98,12 @@ WritePlan WritePlanner::Plan(SessionValues values, std::set<std::string> unwante
   for (const auto& [key, value] : plan.values) {
     unwanted.erase(key);
     const StoredKey stored = ReadKey(state_, key);
-    // This member may not have applied a doubtful write yet. Without room, it cannot make sure.
-    const bool may_be_outdated = has_room_ && holding_.doubtful.contains(key);
+    // This member may not have applied a doubtful write yet, so write again if there is room.
+    const bool may_be_outdated = has_room_ && held_keys_.doubtful.contains(key);
     const bool is_stored = stored.lease == lease_ && stored.value == value && !may_be_outdated;
-    const bool is_held = holding_.values.contains(key);
+    const bool is_held = held_keys_.values.contains(key);
     if (is_stored && is_held) continue;
-    plan.taken[key] = (is_held && stored.lease == lease_ ? stored.version : 0) + 1;
+    plan.acquired[key] = (is_held && stored.lease == lease_ ? stored.version : 0) + 1;
     if (is_stored) continue;
     plan.operations.push_back(PutOp(key, value, lease_));
     plan.touched.insert(key);
@@ -113,8 +113,8 @@ WritePlan WritePlanner::Plan(SessionValues values, std::set<std::string> unwante
   return plan;
 }
 
-bool HasTakenOver(const server::State& state, const WritePlan& plan) {
-  return std::ranges::any_of(plan.taken, [&state](const auto& one) {
+bool HasDisplacedAnother(const server::State& state, const WritePlan& plan) {
+  return std::ranges::any_of(plan.acquired, [&state](const auto& one) {
     return ReadKey(state, one.first).version > one.second;
   });
 }

@@ -17,10 +17,10 @@
 
 namespace nacos {
 
-// By key.
+// The values of a connection's keys in one service, by key.
 using SessionValues = std::map<std::string, std::string>;
 
-// The memory to claim for them.
+// The memory to claim for these values.
 size_t BytesOf(const SessionValues& values);
 
 struct StoredKey {
@@ -34,14 +34,14 @@ struct StoredKey {
 StoredKey ReadKey(const server::State& state, const std::string& key);
 // False if the quota or a limit may refuse the key's datum once it is deleted.
 bool FitsAgain(const server::State& state, const std::string& key);
-// A key with kSessionSuffix and its spare keys, by their leases.
+// Returns `key`, which ends with kSessionSuffix, and its spare keys, by their leases.
 std::map<int64_t, std::string> KeysOfAddress(const server::State& state, const std::string& key);
 
 // What a connection has in one service.
-struct Holding {
-  // Those of its last successful write.
+struct HeldKeys {
+  // The values of the connection's last successful write.
   SessionValues values;
-  // These keys may be on its lease with other values, as after a write whose outcome is unknown.
+  // These keys may be on the connection's lease with other values, as after a write that timed out.
   std::set<std::string> doubtful;
 };
 
@@ -51,20 +51,21 @@ struct WritePlan {
   std::vector<etcdserverpb::RequestOp> operations;
   // The keys of the operations.
   std::set<std::string> touched;
-  // These keys may come from another connection. Each has the version that it reaches otherwise.
-  std::map<std::string, int64_t> taken;
+  // The keys that the plan acquires, each with the version that it will have if no other connection
+  // has it. A higher version after the write shows that the plan has displaced a connection.
+  std::map<std::string, int64_t> acquired;
   bool makes_spares = false;
 };
 
 class WritePlanner {
  public:
   // `state` and `holding` must outlive this.
-  WritePlanner(const server::State* state, const Holding* holding, int64_t lease, bool has_room)
-      : state_(*state), holding_(*holding), lease_(lease), has_room_(has_room) {}
+  WritePlanner(const server::State* state, const HeldKeys* held_keys, int64_t lease, bool has_room)
+      : state_(*state), held_keys_(*held_keys), lease_(lease), has_room_(has_room) {}
 
   WritePlan Register(SessionValues wanted) const;
-  // Restores the values of the holding, and with `may_share` moves those to spare keys that another
-  // connection has taken. Leaves alone the further keys of a registration that waits.
+  // Restores the held values. With `may_share`, a value whose key another connection has taken goes
+  // to a spare key. Keys that only the registration `waiting` wants are not deleted.
   WritePlan Repair(const SessionValues& waiting, bool may_share) const;
 
  private:
@@ -73,12 +74,12 @@ class WritePlanner {
   WritePlan Plan(SessionValues values, std::set<std::string> unwanted) const;
 
   const server::State& state_;
-  const Holding& holding_;
+  const HeldKeys& held_keys_;
   const int64_t lease_;
   const bool has_room_;
 };
 
 // True if the plan, now written, has replaced the key of another connection.
-bool HasTakenOver(const server::State& state, const WritePlan& plan);
+bool HasDisplacedAnother(const server::State& state, const WritePlan& plan);
 
 }  // namespace nacos

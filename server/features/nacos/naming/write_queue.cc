@@ -73,8 +73,8 @@ const WriteQueue::Write* WriteQueue::Next(base::TimePoint now) {
     refused_from_ = now + kPauseAfterRefusal;
     due_.push_back(std::move(refused.mapped()));
   }
-  // A repair would undo a registration whose answer was lost. It passes only one that a limit
-  // holds.
+  // A registration goes before its service's repair, which would undo it if its answer was lost.
+  // Only a registration that a limit has refused lets the repair go first.
   if (const auto asked = FindDue(due_.front().registration.prefix, false);
       asked != due_.end() && !absl::IsResourceExhausted(asked->failure))
     due_.splice(due_.begin(), due_, asked);
@@ -87,7 +87,7 @@ void WriteQueue::Begin() {
 }
 
 void WriteQueue::Finish(const absl::Status& outcome) {
-  // The others may have room now too.
+  // The other refused writes may have room now too.
   if (outcome.ok() && current_->is_refused) refused_from_ = base::TimePoint::min();
   if (IsAwaited(*current_)) current_->registration.done(outcome);
   Drop(*std::exchange(current_, std::nullopt));
@@ -97,9 +97,10 @@ void WriteQueue::Repeat() { due_.push_front(*std::exchange(current_, std::nullop
 
 void WriteQueue::Postpone(const absl::Status& failure, base::TimePoint now) {
   current_->failure = failure;
-  // A limit of requests tells nothing new. After an unknown outcome, the write may have found room.
+  // A refused write stays refused after a limit of requests, which says nothing about space. After
+  // an unknown outcome it does not, because it may have found room.
   const bool is_refused = current_->is_refused =
-      IsLasting(failure) || (current_->is_refused && absl::IsResourceExhausted(failure));
+      IsLastingRefusal(failure) || (current_->is_refused && absl::IsResourceExhausted(failure));
   if (is_refused && refused_.empty()) refused_from_ = now + kPauseAfterRefusal;
   if (FindDue(current_->registration.prefix, current_->is_repair) != due_.end()) {
     Finish(failure);

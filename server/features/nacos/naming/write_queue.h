@@ -26,7 +26,7 @@
 
 namespace nacos {
 
-// What a connection wants in one service. It replaces what it has there.
+// The instances that a connection wants in one service. They replace its earlier instances there.
 struct Registration {
   std::string prefix;
   SessionValues values;
@@ -35,7 +35,7 @@ struct Registration {
   std::shared_ptr<const Client> client;
   // Null if nobody waits.
   StatusDone done;
-  // For its values until a queue has them. May be null.
+  // The claim for `values`, until a queue has them. May be null.
   std::shared_ptr<rpc::MemoryClaim> memory;
 };
 
@@ -47,11 +47,11 @@ class WriteQueue {
     bool is_repair = false;
     base::TimePoint answer_by;
     size_t bytes = 0;
-    // That of its last try.
+    // The failure of the last try.
     absl::Status failure;
     // A try has found no room.
     bool is_refused = false;
-    // Such an error, while the client's rights are not checked yet.
+    // The error of that try, until Registrant::CheckRights has checked the client's rights.
     absl::Status unchecked_refusal;
   };
 
@@ -75,7 +75,7 @@ class WriteQueue {
 
   // The values of the service's first registration that waits, or none.
   const SessionValues& WaitingIn(const std::string& prefix) const;
-  // Those of all registrations. They are valid until the next change.
+  // The keys and values of all registrations. The views are valid until the queue changes.
   std::map<std::string_view, std::string_view> Wanted() const;
 
  private:

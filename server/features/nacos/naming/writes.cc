@@ -47,7 +47,7 @@ bool IsInDoubt(const absl::Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure);
 }
 
-bool IsLasting(const absl::Status& failure) {
+bool IsLastingRefusal(const absl::Status& failure) {
   const std::string text(failure.message());
   if (text.starts_with("datum: limit ")) return !text.ends_with(" a second");
   return failure == server::ErrorStatus(server::WireError::kNoSpace) ||

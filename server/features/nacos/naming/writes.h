@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// writes.h: the commands that the parts of this folder share.
+// writes.h: builds and sends the writes of instances and leases, as a client or as the server.
 //
 // Threads: any.
 
@@ -22,7 +22,7 @@
 
 namespace nacos {
 
-// What clients need of some leases.
+// The leases and keys that connected clients still need. See earlier_leases.h.
 struct Needs {
   // These belong to living connections, which need all their keys.
   std::set<int64_t> leases;
@@ -31,7 +31,7 @@ struct Needs {
 using AskForNeeds =
     std::function<void(const std::vector<int64_t>& leases, const Client::Done<Needs>& done)>;
 
-// All must outlive those who use them.
+// What service discovery needs from the server. The pointers must outlive their users.
 struct NamingParts {
   const Backend* backend = nullptr;
   const server::Gate* gate = nullptr;
@@ -56,15 +56,15 @@ bool IsLeaseGone(const absl::Status& status);
 // True if the write may have been applied all the same.
 bool IsInDoubt(const absl::Status& failure);
 // True if the quota, a limit of keys or bytes, or a policy has refused a write.
-bool IsLasting(const absl::Status& failure);
+bool IsLastingRefusal(const absl::Status& failure);
 // An instance may become healthy again beyond the margin. But instances that come and go must not
 // grow a full store without end.
 bool HasRoomForHealth(const NamingParts& parts);
 
-// Writes nothing, and needs no space.
+// A Txn that only checks the right to write these keys. It writes nothing, and needs no space.
 etcdserverpb::TxnRequest CheckOfWriteRights(const std::vector<std::string>& keys);
 
-// For what no client has asked, and for clients whose token may have ended.
+// Writes in the server's name, if no client has asked or the client's token may have ended.
 void PublishAsServer(const server::Gate& gate, etcdserverpb::InternalRaftRequest command,
                      const StatusDone& done);
 void RevokeAsServer(const server::Gate& gate, int64_t lease, const StatusDone& done);
@@ -75,7 +75,7 @@ void KeepAsServer(const server::Gate& gate, etcdserverpb::InternalRaftRequest co
 
 etcdserverpb::RequestOp PutOp(const std::string& key, const std::string& value, int64_t lease = 0);
 etcdserverpb::RequestOp DeleteOp(const std::string& key);
-// Spares a key that another connection has taken over.
+// Deletes the key only while it is on `lease`, and not after another connection has taken it.
 etcdserverpb::RequestOp DeleteIfOn(int64_t lease, const std::string& key);
 
 // The key with kSessionSuffix, also for one of its spare keys.

@@ -72,7 +72,7 @@ class Scenario {
   void Run() {
     for (int step = 0; step < 60; ++step) {
       Provider* const provider = &providers_[random_.Below(providers_.size())];
-      if (!provider->session->was_dismissed())
+      if (!provider->session->was_ended_by_server())
         random_.Chance(0.75) ? Act(provider) : Disturb(provider);
       member_.Run(milliseconds(random_.Below(random_.Chance(0.5) ? 40 : 2500)));
     }
@@ -149,7 +149,7 @@ class Scenario {
     for (Provider& provider : providers_) {
       if (provider.session == nullptr) continue;
       if (!std::exchange(provider.stream->written, {}).empty()) provider.session->Hear();
-      if (!provider.session->was_dismissed()) continue;
+      if (!provider.session->was_ended_by_server()) continue;
       EXPECT_TRUE(Meets(kReconnects)) << "the member has ended a stream without a cause";
       if (StaysAway(provider)) continue;
       Note(absl::StrCat(NumberOf(&provider), " reconnects"));
@@ -186,7 +186,7 @@ class Scenario {
     const auto done = [=, this, number = wishes_](const absl::Status& status) {
       Note(absl::StrCat(name, " ends: ", status.ToString()));
       --unanswered_;
-      ++seen_[status.ok() ? "acknowledged" : IsLasting(status) ? "refused" : "failed"];
+      ++seen_[status.ok() ? "acknowledged" : IsLastingRefusal(status) ? "refused" : "failed"];
       const auto asked = provider->services.find(prefix);
       if (asked == provider->services.end() || asked->second.number != number) return;
       // Go's client repeats nothing else.

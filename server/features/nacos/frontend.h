@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// face.h: serves Nacos's clients (docs/design/nacos.md). It is the list of the face's parts.
+// frontend.h: owns and connects all parts that serve Nacos's clients (docs/design/nacos.md).
 //
 // Threads: Start and the stops from the thread that starts and stops the server; the rest from any.
 
@@ -22,8 +22,8 @@
 #include "server/api/lease_clock.h"
 #include "server/features/nacos/client.h"
 #include "server/features/nacos/config_cache.h"
-#include "server/features/nacos/grpc_face.h"
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/grpc_routes.h"
+#include "server/features/nacos/http_routes.h"
 #include "server/features/nacos/listening.h"
 #include "server/features/nacos/needed_keys.h"
 #include "server/features/nacos/session.h"
@@ -34,14 +34,14 @@ namespace nacos {
 
 struct Naming;
 
-class Face {
+class Frontend {
  public:
-  // All pointers must outlive the face.
+  // All pointers must outlive the frontend.
   struct Parts {
     const server::Gate* gate = nullptr;
     const State* state = nullptr;
     const base::Clock* clock = nullptr;
-    // The methods for all clients. The face adds one, and calls them.
+    // The methods for all clients. The frontend calls them, and adds Listen and Beat.
     server::MethodRegistry* methods = nullptr;
     // See Backend::run_long.
     std::function<void(const std::string& connection, std::function<void()> job)> run_long;
@@ -52,7 +52,7 @@ class Face {
     std::function<absl::Status()> check_open = absl::OkStatus;
     server::LeaseClock* leases = nullptr;
     server::Survey::Parts members;
-    // For services. Configurations get half as much again.
+    // The size of the cache of services. The cache of configurations gets half this size on top.
     size_t cache_bytes = 0;
     // See Prober.
     std::vector<std::string> probe_networks;
@@ -61,13 +61,13 @@ class Face {
 
   struct Counts {
     int64_t services = 0;
-    // By their state, and by their result.
+    // Instances are counted by their state, and probes by their result.
     std::map<std::string, int64_t> instances;
     std::map<std::string, int64_t> probes;
   };
 
-  explicit Face(const Parts& parts);
-  ~Face();
+  explicit Frontend(const Parts& parts);
+  ~Frontend();
 
   // Call it several times in each election timeout, from one thread.
   void Check();

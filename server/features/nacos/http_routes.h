@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// http_face.h: Nacos's HTTP requests, from their bytes to their handlers.
+// http_routes.h: parses Nacos's HTTP requests, and routes them to their handlers.
 //
 // Threads: Add before the ports open; the rest from any.
 
@@ -44,7 +44,7 @@ class HttpRequest {
  public:
   HttpRequest(const Backend* backend, std::shared_ptr<rpc::HttpExchange> exchange);
 
-  // Of the query, the form or the parts, such as an uploaded file. Empty if there is none.
+  // A parameter of the query, the form or a multipart body, such as a file. Empty if it is missing.
   const std::string& operator[](std::string_view parameter) const;
   bool Has(std::string_view parameter) const { return server::Has(parameters_, parameter); }
   // `name` is lower case. Empty if there is none.
@@ -55,10 +55,10 @@ class HttpRequest {
   std::string List(std::string_view parameter) const;
   // It begins with "/nacos", whatever context path the client has.
   const std::string& path() const { return path_; }
-  // Of Nacos's API: 1, 2 or 3. A path without one counts as 1.
+  // The version of Nacos's API: 1, 2 or 3. A path without a version counts as 1.
   int ApiVersion() const;
   bool IsOfMirror() const;
-  // By the parameters of any version of the API.
+  // Returns the namespace, from the parameters of any version of the API.
   std::string Tenant() const;
   // Errors: those of ConfigId::Check.
   absl::StatusOr<ConfigId> Config() const;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/features/nacos/grpc_face.h"
+#include "server/features/nacos/grpc_routes.h"
 
 #include "proto/nacos.pb.h"
 
@@ -16,8 +16,8 @@ int CodeOf(const absl::Status& status) {
   return absl::IsInvalidArgument(status) ? 400 : 500;
 }
 
-// A script with the same library of gRPC may call without a stream. The client's own calls have
-// these fields, although they are empty.
+// The user agent is not enough: a script with the same gRPC library may call without a stream. Only
+// the real client sends these two fields, and sends them empty.
 bool IsOfPythonClient(const rpc::Call& call, const Json& body) {
   const auto is_blank = [&](const char* name) {
     return !body[name].name.empty() && body[name].text.empty();
@@ -26,7 +26,7 @@ bool IsOfPythonClient(const rpc::Call& call, const Json& body) {
          is_blank("requestId") && is_blank("module");
 }
 
-// For a health check. Python's client takes kNoSession for a pass.
+// Fails a health check by an error of gRPC, because Python's client takes kNoSession for a pass.
 absl::Status NoStream() { return absl::UnavailableError("datum: the connection has no stream"); }
 
 void FailWithoutSession(const GrpcRequest& request) {
@@ -116,8 +116,8 @@ void GrpcRoutes::ServePythonWithoutStream(const std::string& type, const Request
     if (is_check) return handler(request);
     return AwaitSession(request, [&handler](const Request& asked, const auto&) { handler(asked); });
   }
-  // The error that starts a reconnect after a health check starts none after another call, and the
-  // other way round.
+  // NoStream starts a reconnect only in a health check, and kNoSession only in another call. The
+  // first call gets the error that starts one, and later calls get the other error.
   if (is_check == (state == MissingStreams::State::kMustReconnect))
     return request->Answer(NoStream());
   FailWithoutSession(*request);

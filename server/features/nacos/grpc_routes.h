@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// grpc_face.h: Nacos's gRPC calls, from their bytes to their handlers. All use one method. The
-// name of the message says what is wanted, and its body is JSON.
+// grpc_routes.h: decodes Nacos's gRPC calls, and routes them to their handlers. All calls use one
+// method. The type of the message says what is wanted, and its body is JSON.
 //
 // Threads: Add before the ports open; the rest from any.
 
@@ -41,7 +41,7 @@ class GrpcRequest {
   const Client& client() const { return *client_; }
   const Json& json() const { return json_; }
   const std::string& operator[](std::string_view field) const { return json_[field].text; }
-  // What the client says it has.
+  // The IP address that the client reports for itself.
   const std::string& address() const { return address_; }
 
   // Call one of these, once.

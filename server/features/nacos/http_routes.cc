@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/features/nacos/http_face.h"
+#include "server/features/nacos/http_routes.h"
 
 #include <algorithm>
 
@@ -99,7 +99,7 @@ Credentials CredentialsOf(const HttpRequest& request) {
   const size_t space = header.find(' ');
   const std::string value = header.substr(space + 1);
   if (space == header.npos || absl::StartsWithIgnoreCase(header, "Bearer ")) found.token = value;
-  // Prometheus logs in so. It comes last, because it may be meant for a proxy.
+  // Prometheus uses Basic authentication. It comes last, because the header may be for a proxy.
   std::string pair;
   if (found.user.empty() && absl::StartsWithIgnoreCase(header, "Basic ") &&
       absl::Base64Unescape(value, &pair)) {
@@ -109,12 +109,12 @@ Credentials CredentialsOf(const HttpRequest& request) {
   return found;
 }
 
-// A request of the registry can make any number of calls. If each counted, a limit could refuse it
-// halfway for ever. Its first call names the keys of the others, so that one meets the same limits.
+// A request about services can make any number of calls. If each counted, a limit could always
+// refuse it halfway. The first call covers the keys of the others, so only that call counts.
 Counting CountingOf(const HttpRequest& request) {
   if (request.path().starts_with("/nacos/prometheus")) return Counting::kFirstCall;
   if (!absl::StrContains(request.path(), "/ns/")) return Counting::kEachCall;
-  // A mirror polls where other clients subscribe. Its lists must leave the limit to its changes.
+  // A mirror polls where other clients subscribe. Polls must not use up the limit for its writes.
   const auto is_route = [&](const char* end) { return request.path().ends_with(end); };
   const bool polls = request.IsOfMirror() && request.exchange().request().method == "GET" &&
                      std::ranges::any_of(kRoutesOfMirror, is_route);
@@ -268,7 +268,7 @@ std::unique_ptr<rpc::StreamHandler> HttpRoutes::Open(
   // A restart would not help a member without a quorum.
   absl::Status refusal =
       head.path.ends_with("/liveness") ? absl::OkStatus() : backend_.check_serving();
-  // Any web page can send a form.
+  // Any web page can make a browser send a form here, so other origins are refused.
   if (head.websocket || !server::CheckSameOrigin(head).ok()) {
     refusal = absl::PermissionDeniedError("datum: this port does not serve web pages");
   } else if (head.path.size() + head.query.size() > server::Router::kUrlBytesMax) {

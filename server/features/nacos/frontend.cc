@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/features/nacos/face.h"
+#include "server/features/nacos/frontend.h"
 
 #include <algorithm>
 #include <utility>
@@ -30,7 +30,7 @@ std::string StoredHash(const State* state, const std::string& name) {
 
 }  // namespace
 
-Face::Face(const Parts& parts)
+Frontend::Frontend(const Parts& parts)
     : gate_(parts.gate),
       state_(parts.state),
       check_open_(parts.check_open),
@@ -78,16 +78,17 @@ Face::Face(const Parts& parts)
     add(naming_.get(), &http_);
 }
 
-Face::~Face() = default;
+Frontend::~Frontend() = default;
 
-void Face::ListListeners(std::string key, int entries_max, datum::console::MemberWatchers list,
-                         const std::function<void(const datum::console::MemberWatchers&)>& done) {
+void Frontend::ListListeners(
+    std::string key, int entries_max, datum::console::MemberWatchers list,
+    const std::function<void(const datum::console::MemberWatchers&)>& done) {
   if (!key.starts_with(kServicePrefix))
     return listening_.List(std::move(key), entries_max, std::move(list), done);
   naming_->subscriptions.List(std::move(key), entries_max, std::move(list), done);
 }
 
-void Face::OnCommit(std::span<const store::WriteOperation> batch) {
+void Frontend::OnCommit(std::span<const store::WriteOperation> batch) {
   for (const store::WriteOperation& write : batch) {
     if (write.family != store::Family::kDatum || !write.key.starts_with(kConfigPrefix)) continue;
     configs_.Outdate(write.key);
@@ -98,29 +99,29 @@ void Face::OnCommit(std::span<const store::WriteOperation> batch) {
   trimmer_.OnCommit(batch);
 }
 
-void Face::OnInstalled() {
+void Frontend::OnInstalled() {
   configs_.OutdateAll();
   ++config_changes_;
   listening_.OnInstalled();
   naming_->OnInstalled();
 }
 
-// Clients stay with a silent member for many seconds, but leave one that refuses them at once.
-absl::Status Face::CheckServing() const {
+// Clients wait many seconds for a silent member, but leave at once if the member refuses them.
+absl::Status Frontend::CheckServing() const {
   if (gate_->stopping()) return server::ErrorStatus(server::WireError::kStopped);
   if (gate_->LeaderIsGone()) return server::ErrorStatus(server::WireError::kNoLeader);
   const absl::Status served = gate_->CheckServed();
   return served.ok() ? check_open_() : absl::UnavailableError(served.message());
 }
 
-void Face::Check() {
+void Frontend::Check() {
   const absl::Status serving = CheckServing();
   sessions_.Check(serving);
   if (!serving.ok()) return listening_.EndAll(serving);
   if (rule_ == Rule::kUnknown) AddRetentionRule();
 }
 
-void Face::BeginStop() {
+void Frontend::BeginStop() {
   sessions_.Check(server::ErrorStatus(server::WireError::kStopped));
   listening_.Stop();
   naming_->Stop();
@@ -128,13 +129,13 @@ void Face::BeginStop() {
   trimmer_.Stop();
 }
 
-void Face::FinishStop() {
+void Frontend::FinishStop() {
   threads_.Stop();
   needed_keys_.survey().FinishStop();
   trimmer_.Join();
 }
 
-Face::Counts Face::counts() const {
+Frontend::Counts Frontend::counts() const {
   const Census census = naming_->janitor.census();
   return {
       census.services,
@@ -142,7 +143,7 @@ Face::Counts Face::counts() const {
       {{"passed", naming_->prober.passed()}, {"failed", naming_->prober.failed()}}};
 }
 
-void Face::AddRetentionRule() {
+void Frontend::AddRetentionRule() {
   if (gate_->options().format() < store::kFormatOfHistory) return;
   rule_ = Rule::kAsked;
   const base::TimePoint deadline = gate_->Now() + gate_->options().request_timeout;
