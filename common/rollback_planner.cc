@@ -14,7 +14,7 @@ namespace {
 
 namespace config = datum::config;
 
-// One key. An empty Change means that the key does not exist.
+// The states of one key. An empty Change means that the key does not exist.
 struct States {
   config::Change old;
   // At the revision to undo.

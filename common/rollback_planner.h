@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// planner.h: the rules of a rollback (PlanRollback in proto/configuration.proto).
+// rollback_planner.h: computes the edits that return keys to an earlier state, or undo one revision
+// (PlanRollback in proto/configuration.proto).
 //
 // Threads: any.
 // Errors:  those of the two functions, which also check the rights; OutOfRange if a compaction has

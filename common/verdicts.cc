@@ -43,7 +43,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   }
   silent_members_.clear();
   for (const uint64_t id : listing.removed_ids()) lose(id);
-  bool is_cut = false;
+  bool is_truncated = false;
   std::vector<uint64_t> newcomers;
   const auto meet = [&](uint64_t id, uint64_t member) {
     if (!by_id_.contains(id)) newcomers.push_back(id);
@@ -52,7 +52,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   for (const MemberApplications& member : listing.members()) {
     if (member.outcome() != MemberApplications::ANSWERED) silent_members_.push_back(member.name());
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
-    is_cut = is_cut || member.left_out() > 0;
+    is_truncated = is_truncated || member.left_out() > 0;
     for (const Application& application : member.applications()) {
       meet(application.report().id(), member.id());
       Judge(application);
@@ -68,7 +68,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   for (const auto& [id, verdict] : by_id_) {
     if (verdict.state == kGone) (MayReturn(&sightings_[id], now) ? may_return : has_dead) = true;
   }
-  // The change has failed, and each start in a crash loop would extend the wait.
+  // The change has failed. Ignore new applications, or a crash loop would extend the wait forever.
   if (has_dead && now >= settled_at_) {
     for (const uint64_t id : newcomers) {
       const State state = by_id_[id].state;
@@ -76,7 +76,7 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     }
   }
   FindSurvivor(now);
-  const bool is_open = is_cut || Has(kPending);
+  const bool is_open = is_truncated || Has(kPending);
   if (Has(kRefused)) {
     refused_at_ = std::min(refused_at_, now);
     return !is_open || now - refused_at_ >= kTimeForReasons;
@@ -123,7 +123,7 @@ void Verdicts::Judge(const Application& application) {
   if (application.may_lack_delete()) needed = std::max(needed, report.accepted_revision() + 1);
   Verdict& verdict = by_id_[report.id()];
   const bool has_accepted = report.accepted_revision() >= needed;
-  // A refusal that follows both the acceptance and our revision is about another change.
+  // A refusal of a later revision, after ours was accepted, is about another change.
   if (report.refused_revision() >= needed &&
       (!has_accepted || verdict.state == kCanary || verdict.state == kRefused ||
        report.refused_revision() <= revision_)) {

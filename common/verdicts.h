@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// verdicts.h: what the applications have made of one change, from a series of listings. The
-// leader judges with it, and so does datumctl if the cluster has no wait for its change.
+// verdicts.h: finds out from a series of listings which applications have accepted one write,
+// refused it, or gone away. The leader uses it, and so does datumctl if the cluster does not wait
+// for its write.
 //
 // Threads: one.
 
@@ -25,20 +26,20 @@ class Verdicts {
   static constexpr base::Duration kTimeToMove = std::chrono::seconds(7);
   // After a fault of the cluster, an application may try a silent member, or be busy, for 30 s.
   static constexpr base::Duration kTimeToReturn = std::chrono::seconds(35);
-  // After the first refusal, the others get this time for their reasons.
+  // After the first refusal, the other applications get this time to report their reasons.
   static constexpr base::Duration kTimeForReasons = std::chrono::seconds(5);
 
   using Keys = std::vector<std::pair<std::string, int64_t>>;
 
   // `keys` has the revision that an application must accept if it follows that key. `revision` is
-  // that of the store with the change.
+  // the store's revision after the change.
   Verdicts(Keys keys, int64_t revision, base::TimePoint now);
 
-  // For the applications that it has not seen yet.
+  // Adds a key. An application that has accepted already does not become pending again.
   void Add(Keys::value_type key);
 
-  // Returns true if a later listing is not worth waiting for. Requires: `accepted_ids` are those of
-  // `revision`.
+  // Returns true if a later listing is not worth waiting for. Requires: the `accepted_ids` of the
+  // listing refer to `revision`.
   bool Take(const datum::applications::ListResponse& listing, base::TimePoint now);
 
   datum::policy::Verdict Result() const;
@@ -46,7 +47,7 @@ class Verdicts {
   int size() const { return static_cast<int>(by_id_.size()); }
 
  private:
-  // The ends of connections show a moment before or after the fault of their member.
+  // An application may drop out of the listings this long before or after its member fails.
   static constexpr base::Duration kTimeToNotice = std::chrono::seconds(2);
 
   enum State { kAccepted, kRestarts, kCanary, kRefused, kPending, kGone };
@@ -62,14 +63,14 @@ class Verdicts {
   };
 
   static bool IsAcceptance(State state) { return state == kAccepted || state == kRestarts; }
-  // 0 if the change does not concern the application.
+  // The revision that the application must accept. 0 if the change does not concern it.
   int64_t NeededBy(const datum::applications::ReportRequest& report);
   void Judge(const datum::applications::Application& application);
   void FindSurvivor(base::TimePoint now);
   bool WentWithMember(const Sighting& last) const;
   bool MayReturn(Sighting* last, base::TimePoint now) const;
   bool Has(State state) const;
-  // Then nobody has judged the stored keys.
+  // Canaries run with the values of a rollout, so their acceptance does not test the stored keys.
   bool HasOnlyCanaries() const { return Has(kCanary) && !Has(kAccepted) && !Has(kRestarts); }
 
   // Sorted.
@@ -78,13 +79,14 @@ class Verdicts {
   std::map<std::string, int64_t> needed_by_prefix_;
   std::map<uint64_t, Verdict> by_id_;
   std::vector<std::string> silent_members_;
-  // The last one of each application.
+  // Where and when each application was last listed.
   std::map<uint64_t, Sighting> sightings_;
   // When each member was last unreachable or just removed.
   std::map<uint64_t, base::TimePoint> lost_at_;
-  // An application has accepted while none was missing, or has not ended within kTimeToMove.
+  // True once an acceptance cannot come from a crash loop: no application was gone at that time, or
+  // the accepting one has lived for kTimeToMove, or has left only with its member.
   bool has_survivor_ = false;
-  // Until then, the listed applications that have accepted.
+  // Since when each listed application has accepted. Empty once has_survivor_ is true.
   std::map<uint64_t, base::TimePoint> accepting_since_;
   base::TimePoint listed_at_;
   // The end of the last long gap between listings. Any member may have been lost in that gap.

@@ -36,11 +36,11 @@ class KeyPattern {
   using States = std::bitset<kPatternBytesMax + 2>;
 
   std::array<States, 256> entered_by_;
-  // They stay until the next slash: behind "*".
+  // The states after a "*". They stay set until the next slash.
   States stays_;
-  // They stay for the other bytes of a character: behind "?".
+  // The states after a "?". They stay set for the other bytes of a UTF-8 character.
   States stays_in_character_;
-  // They come back after each later slash: behind "**/".
+  // The states after a "**/". They are set again after each later slash.
   States returns_;
   size_t last_ = 0;
 };

@@ -16,19 +16,20 @@ namespace store {
 
 const std::string& KeyOfEdit(const etcdserverpb::RequestOp& edit);
 
-// The most that a policy of its changed keys asks for.
+// The highest number of approvals that a policy of the changed keys asks for.
 int ApprovalsFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies);
 
 // Errors: those of Access::CheckRead.
 absl::Status CheckMayRead(const etcdserverpb::TxnRequest& plan, const Access& access);
-// Includes the right to read.
+// Also checks the right to read.
 absl::Status CheckMayWrite(const etcdserverpb::TxnRequest& plan, const Access& access);
 
 enum class ReviewPart { kPropose, kApprove };
 
 // True if the policy names roles for that part, and the user has one of them.
 bool HasRoleFor(ReviewPart part, const Policy& policy, const Access& access);
-// A policy's roles take the place of the right to write. Errors: also kRoleNeeded.
+// Checks that the user may propose or approve the plan. If a policy names roles for that part, they
+// replace the right to write. Errors: those of Access, and kRoleNeeded.
 absl::Status CheckMayTake(ReviewPart part, const etcdserverpb::TxnRequest& plan,
                           const PolicySet& policies, const Access& access);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// policy_check.h: what apply asks of a write under a policy.
+// policy_check.h: the checks that apply makes on a write to keys with a policy.
 //
 // Apply parses no value, because members with different libraries could disagree. The member that
 // takes a write checks its values, and the command says up to which edition it knew the policies.
@@ -31,7 +31,7 @@ class PolicyCheck {
   void Add(const etcdserverpb::DeleteRangeRequest& request);
   void Add(const etcdserverpb::TxnRequest& txn, const Branches& branches);
 
-  // What holds also after a review or a bypass. Errors: kValuesNotChecked, kLeaseUnderReview.
+  // The checks that no review or bypass skips. Errors: kValuesNotChecked, kLeaseUnderReview.
   absl::Status CheckPuts() const { return puts_; }
   // A policy that guards these writes, or null. A delete counts only if it finds a
   // key. Errors: those of the reads.

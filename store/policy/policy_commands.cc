@@ -58,7 +58,8 @@ absl::Status PolicyCommands::ChangePolicies(const datum::policy::Command& comman
 absl::Status PolicyCommands::ChangeProposal(const etcdserverpb::InternalRaftRequest& request,
                                             std::string* response) {
   const datum::policy::Command& command = request.policy();
-  // A full store must still take the proposal to delete keys, and no alarm may keep a trial going.
+  // A full store must still take a proposal to delete keys. No alarm may block the abort or failure
+  // of a rollout, or its canaries would keep bad values.
   if (command.steer().action() != datum::policy::SteerRequest::ABORT && !command.step().has_fail())
     RETURN_IF_ERROR(parts_.writer->CheckAlarms(HasPut(request.txn())));
   ASSIGN_OR_RETURN(const Review::Parts parts, ReviewParts());
@@ -71,7 +72,7 @@ absl::Status PolicyCommands::ChangeProposal(const etcdserverpb::InternalRaftRequ
   Review review(parts);
   absl::StatusOr<Proposal> proposal = base::NewerDataError("the command is unknown");
   if (command.has_propose()) {
-    // Nobody should review what a limit refuses already.
+    // Refuse a plan that exceeds a limit now, so that nobody reviews it in vain.
     RETURN_IF_ERROR(CheckMayTake(ReviewPart::kPropose, request.txn(),
                                  *parts_.table->state()->policies, *parts_.access));
     RETURN_IF_ERROR(parts_.writer->CheckPlanLimits(request.txn(), parts_.caller->user));

@@ -69,7 +69,7 @@ class PolicyCommands {
   absl::Status ChangeProposal(const etcdserverpb::InternalRaftRequest& request,
                               std::string* response);
   absl::StatusOr<Review::Parts> ReviewParts() const;
-  // A Review::WritePlan.
+  // Implements Review::WritePlan.
   absl::StatusOr<int64_t> WriteApproved(const Review::Write& write);
 
   const Parts parts_;

@@ -50,7 +50,8 @@ bool PolicySet::Covers(int index, std::string_view key) const {
 const Policy* PolicySet::Find(std::string_view key,
                               absl::FunctionRef<bool(const Policy&)> test) const {
   const std::string_view governing = GoverningKey(key);
-  // Each prefix of the key also begins the last prefix that does not sort after the key.
+  // A prefix of the key is also a prefix of the last policy that sorts at or before the key. So the
+  // parents of that policy include all policies that cover the key.
   const auto after = std::ranges::upper_bound(policies_, key, std::less<>(), &Policy::prefix);
   for (int at = static_cast<int>(after - policies_.begin()) - 1; at >= 0; at = links_[at].parent) {
     const bool covers = Covers(at, key) || (governing.size() < key.size() && Covers(at, governing));

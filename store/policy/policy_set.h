@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// policy_set.h: all policies, and which of them cover a key.
+// policy_set.h: all policies, and which of them cover a key. A policy checks the values of a
+// prefix, or asks for a review or a rollout of each change.
 //
 // Threads: any. A set does not change.
 
@@ -30,7 +31,7 @@ inline bool HasWiderFields(const Policy& policy) {
   return policy.spring() || policy.has_rollout() || !policy.proposer_roles().empty() ||
          !policy.approver_roles().empty();
 }
-// True if it needs kFormatOfWiderPolicies. This compiles its schema, so apply must not ask.
+// True if the policy needs kFormatOfWiderPolicies. Apply must not call this: it compiles a schema.
 bool IsWider(const Policy& policy);
 
 // For errors: `"/app/"`, or `"/app/" for "*.json"`.
@@ -54,12 +55,12 @@ class PolicySet {
   const Policy* Find(std::string_view key, absl::FunctionRef<bool(const Policy&)> test) const;
   // The policy that asks for the most approvals. Null if none asks for any.
   const Policy* ReviewOf(std::string_view key) const;
-  // That policy, or else one that asks for stages.
+  // Returns ReviewOf(key), or else a policy that asks for stages, or null.
   const Policy* GuardOf(std::string_view key) const;
 
  private:
   struct Link {
-    // The last earlier policy whose prefix begins this one's. -1: none.
+    // The index of the last earlier policy whose prefix is a prefix of this one's. -1: none.
     int parent = -1;
     // Null: all keys.
     std::unique_ptr<const KeyPattern> pattern;

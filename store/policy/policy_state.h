@@ -57,7 +57,7 @@ struct PolicyState {
   const WaitRecord* FindWait(int64_t revision) const;
   // True if a proposal or a wait needs kFormatOfRollouts.
   bool HasRollouts() const;
-  // False while the state has no record of this file.
+  // False while the state has none of the records that are listed above.
   bool was_used() const {
     return counters.edition() > 0 || counters.proposal_id() > 0 || !waits.empty();
   }
@@ -69,7 +69,7 @@ struct PolicyState {
   std::map<int64_t, std::shared_ptr<const WaitRecord>> waits;
 };
 
-// True while its rollout runs, or is paused.
+// True while the proposal's rollout runs, or is paused.
 inline bool IsRolling(const Proposal& proposal) {
   return proposal.state() == Proposal::OPEN && proposal.rollout().has_begun();
 }
@@ -79,16 +79,16 @@ bool IsDue(const WaitRecord& wait, int64_t time_ms, bool is_full);
 // The age at which an open proposal expires, or a closed one is forgotten.
 int64_t DueAgeMs(const Proposal& proposal);
 bool IsDue(const Proposal& proposal, const ClockRecord& clock, int64_t time_ms);
-// A proposal is EXPIRED from its time on, also before the log says so. But only the log ends a
-// rollout, because applications have its values until then.
+// Returns the proposal as EXPIRED if its time is over, also before the log says so. A running
+// rollout stays open until the log ends it, because applications have its values until then.
 Proposal ProposalAt(int64_t time_ms, Proposal proposal);
 
 using VisitRecord = absl::FunctionRef<absl::Status(std::string_view name, std::string_view bytes)>;
-// `kind` is one of the beginnings above.
+// `kind` is one of the name prefixes above, such as kRuleRecords.
 absl::Status ForEachPolicyRecord(const Reader& state, std::string_view kind, VisitRecord visit);
 
 absl::StatusOr<PolicyState> ReadPolicyState(const Reader& state);
-// Requires: the proposal exists.
+// Reads a plan without its values. Requires: the proposal or wait exists.
 absl::StatusOr<etcdserverpb::TxnRequest> ReadOutline(const Reader& state, int64_t id);
 // Turns the outline into the plan. Requires: the proposal is open.
 absl::Status AddProposedValues(const Reader& state, int64_t id, etcdserverpb::TxnRequest* outline);

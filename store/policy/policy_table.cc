@@ -27,7 +27,7 @@ bool Exceeds(const ProposalBounds& use, const ProposalBounds& most) {
   return use.count > most.count || use.bytes > most.bytes;
 }
 
-// The oldest closed proposals that must go for `added`.
+// The oldest closed proposals that must be forgotten to make room for `added`.
 std::vector<int64_t> ClosedBeyondBounds(const PolicyState& state, const ProposalRecord& added,
                                         bool only_own) {
   ProposalBounds use = {1, added.plan_bytes()};
@@ -160,7 +160,7 @@ absl::Status PolicyTable::AddProposal(etcdserverpb::TxnRequest plan, ProposalRec
   record->set_plan_bytes(static_cast<int64_t>(plan.ByteSizeLong() + values.ByteSizeLong()));
   RETURN_IF_ERROR(CheckRoom(*record));
   PolicyState* const state = Change();
-  // The author's own go first, so that nobody pushes out those of all others.
+  // Forget the author's own proposals first, so that one user cannot push out those of all others.
   for (const bool only_own : {true, false}) {
     for (const int64_t id : ClosedBeyondBounds(*state, *record, only_own))
       RETURN_IF_ERROR(Forget(id, state));
@@ -251,7 +251,7 @@ absl::Status PolicyTable::AddReview(const etcdserverpb::TxnRequest& plan, std::s
   record.mutable_common()->set_written_at_ms(time_ms);
   record.mutable_common()->set_written_by(base::AsUtf8(author));
   ShowMessage(message, record.mutable_common());
-  // One revision must not push out all others.
+  // The record of one large revision must not push out all other reviews.
   int64_t room = kReviewBytesMax / 4;
   for (const etcdserverpb::RequestOp& edit : plan.success()) {
     room -= std::ssize(KeyOfEdit(edit));

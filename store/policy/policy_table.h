@@ -20,7 +20,7 @@
 
 namespace store {
 
-// All members must refuse alike, so these are part of the format.
+// All members must refuse alike, so these bounds are part of the format.
 inline constexpr size_t kPoliciesMax = 256;
 inline constexpr size_t kAllSchemaBytesMax = 2 << 20;
 inline constexpr int64_t kReviewBytesMax = 4 << 20;
@@ -40,7 +40,7 @@ class PolicyTable {
       : pending_(pending), numbers_(numbers) {}
 
   absl::Status Load();
-  // Each change makes a new one.
+  // Each change makes a new PolicyState, so readers can keep the old one.
   const std::shared_ptr<const PolicyState>& state() const { return state_; }
 
   // Errors: kTooManyPolicies, kLeaseUnderReview.
@@ -62,7 +62,7 @@ class PolicyTable {
 
   // From now on, AddReview has an effect (kFormatOfReviews).
   void KeepReviews() { keeps_reviews_ = true; }
-  // `plan` has just become the newest revision. The oldest reviews make room.
+  // Records who has reviewed `plan`, which is the newest revision. The oldest records make room.
   absl::Status AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
                          std::string_view message, int64_t time_ms);
 
@@ -74,7 +74,7 @@ class PolicyTable {
   absl::Status Store(ProposalRecord record, PolicyState* state);
   absl::Status Forget(int64_t id, PolicyState* state);
   absl::Status ForgetWait(int64_t revision, PolicyState* state);
-  // Null deletes the record. Returns the size of the old one.
+  // A null `record` deletes the name. Returns the size of the old record.
   absl::StatusOr<int64_t> Write(std::string_view name, const google::protobuf::MessageLite* record);
 
   PendingWrites* const pending_;

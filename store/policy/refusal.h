@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// refusal.h: when a verdict counts against its change.
+// refusal.h: decides whether the applications have refused a write, and names the undo.
 
 #pragma once
 
@@ -11,7 +11,8 @@
 
 namespace store {
 
-// The change may have killed those who are gone. If others live on, a deployment is as likely.
+// Applications that are gone count as a refusal, because the change may have killed them. But if
+// others have accepted the stored keys, a deployment is as likely a cause.
 inline bool IsRefusal(const datum::policy::Verdict& verdict) {
   return verdict.refused().count() > 0 ||
          (verdict.gone().count() > 0 && verdict.accepted() == verdict.canaries().count() &&

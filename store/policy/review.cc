@@ -21,7 +21,8 @@ namespace {
 
 constexpr size_t kCommonPrefixBytesMax = 256;
 
-// One name counts as one person too, because a provider may give each client other subjects.
+// Equal user names count as one person too, because an identity provider may give one person a
+// different subject for each client.
 bool MayBeSigner(const Caller& caller, const std::string& signature) {
   const Caller signer = SignerOf(signature);
   return signer.user == caller.user ||
@@ -34,7 +35,7 @@ std::string CommonPrefixOf(const etcdserverpb::TxnRequest& plan) {
   for (const etcdserverpb::RequestOp& edit : plan.success()) {
     while (!KeyOfEdit(edit).starts_with(common)) common.pop_back();
   }
-  // Half a name, or half a character, would only confuse.
+  // Cut at a slash, so that the prefix does not end within a name or a character.
   const size_t slash = common.rfind('/');
   return plan.success_size() == 1 || slash == std::string::npos ? common
                                                                 : common.substr(0, slash + 1);
@@ -152,7 +153,7 @@ absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverp
   if (auth.CheckAdmin(caller).ok()) return absl::OkStatus();
   const datum::policy::Rollout& rollout = record.proposal().rollout();
   const int required = StrategyFor(plan, policies).stages_size();
-  // The last stage checks that each key was tried.
+  // The last stage checks that each key was tried, so skipping it needs root too.
   const bool is_last = rollout.stage() + 1 == rollout.strategy().stages_size();
   if (promotes && required > 0 && (rollout.stage() < required || is_last))
     return ErrorStatus(Error::kRoleNeeded,
@@ -204,7 +205,7 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   for (const auto& [id, record] : parts_.table->state()->proposals) {
     const Proposal& other = record->proposal();
     if (other.digest() != wanted.digest() || !IsAuthor(*parts_.caller, *record)) continue;
-    // The digest lacks the stages that came from policies.
+    // The digest does not cover the stages from policies, which may have changed since.
     if (!CheckStages(plan, policies(), other.rollout().strategy()).ok()) continue;
     if (ProposalAt(parts_.time_ms, other).state() == Proposal::OPEN) return other;
   }

@@ -33,11 +33,12 @@ class Review {
     const AuthView* auth;
     const Caller* caller;
     int64_t time_ms;
-    // Only elapsed time frees the room of a proposal that the calendar calls expired.
+    // True if the cluster measures elapsed time. A proposal then keeps its room until that time is
+    // over, so Close must also work on a proposal that has expired by the calendar.
     bool has_elapsed_time = false;
-    // The newest one.
+    // The store's newest revision.
     int64_t revision = 0;
-    // ParentOf the history.
+    // ParentOf the cluster's ancestry. It changes with each force, restore and promotion.
     uint64_t parent = 0;
   };
   struct Write {
@@ -94,17 +95,18 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
 // does not inherit them.
 absl::Status WithdrawAllOf(std::string_view user, int64_t time_ms, PolicyTable* table);
 
-// What a record keeps of a caller, and the reverse.
+// A signature is the caller's identity as a record stores it. It is not cryptographic.
 std::string SignatureOf(Caller caller);
 Caller SignerOf(const std::string& signature);
-// The text of a refusal, without details that only one member may have. Other errors stay errors.
+// Returns the text of a refusal, without details that may differ between members. Any other error
+// is returned as an error.
 absl::StatusOr<std::string> ReasonOf(const absl::Status& error);
 
-// Why a rollout that runs could not be written any more. Empty if it could.
+// Says why the plan of a running rollout can no longer be written. Empty if it can.
 absl::StatusOr<std::string> WhyOutdated(const etcdserverpb::TxnRequest& plan, const KeySpace& keys,
                                         const AuthView& auth, const PolicySet& policies,
                                         ProposalRecord record);
-// Whether the caller may pause, resume and abort it, or also promote it.
+// Checks that the caller may pause, resume and abort the rollout, or with `promotes` promote it.
 absl::Status CheckSteerer(const Caller& caller, bool promotes, const etcdserverpb::TxnRequest& plan,
                           const AuthView& auth, const PolicySet& policies,
                           const ProposalRecord& record);
@@ -115,7 +117,7 @@ bool HasApproved(const Caller& caller, const ProposalRecord& record);
 // Whether the author may still propose the plan. Errors: kAuthorLacksRights.
 absl::Status CheckAuthor(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
                          const PolicySet& policies, const ProposalRecord& record);
-// Whether the caller may approve or reject it.
+// Checks that the caller may approve or reject the proposal.
 absl::Status CheckReviewer(const Caller& caller, const etcdserverpb::TxnRequest& plan,
                            const AuthView& auth, const PolicySet& policies,
                            const ProposalRecord& record);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// rollout_moves.h: how the record of a rollout changes while it runs (docs/design/rollouts.md).
-// These are pure functions. review.h decides who may make a move, and ends a rollout.
+// rollout_moves.h: pure functions that change the record of a running rollout: they add canaries,
+// end a stage, pause and resume. review.h decides who may do so, and ends a rollout.
 
 #pragma once
 
@@ -13,10 +13,10 @@
 
 namespace store {
 
-// Of all rollouts together.
+// The limit for all rollouts together.
 inline constexpr size_t kCanariesMax = 20'000;
 
-// The rollout of each application that is in one.
+// Maps the id of each canary to the id of its rollout.
 using Canaries = std::map<uint64_t, int64_t>;
 Canaries CanariesOf(const PolicyState& state);
 
@@ -37,7 +37,7 @@ bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
               ProposalRecord* record);
 // For PAUSE, RESUME and PROMOTE.
 void TakeSteer(const datum::policy::SteerRequest& request, ProposalRecord* record);
-// In another history, a rollout begins anew, and only when a person resumes it.
+// Resets and pauses a rollout that has begun in another incarnation, as before a restore.
 void HaltIfRestored(uint64_t parent, ProposalRecord* record);
 
 }  // namespace store

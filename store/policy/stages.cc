@@ -18,7 +18,7 @@
 namespace store {
 namespace {
 
-// With more, a revision's message would have no room for them.
+// The message of a revision names the stages, and has no room for more.
 constexpr int kStagesMax = 16;
 constexpr size_t kStageBytesMax = 80;
 
@@ -41,7 +41,7 @@ std::set<const Policy*> PoliciesWithStages(const etcdserverpb::TxnRequest& plan,
 
 struct Merge {
   std::vector<std::string> stages;
-  // Why they do not satisfy each policy. Empty if they do.
+  // Why the stages do not satisfy each policy. Empty if they do.
   std::string conflict;
 };
 
@@ -50,28 +50,28 @@ struct NextStage {
   int number;
   std::string text;
   const Policy* policy;
-  int place;
+  int index;
   auto operator<=>(const NextStage&) const = default;
 };
 
 // Each step takes the smallest of the policies' next stages, so no policy skips those of another.
 Merge MergedStages(const std::set<const Policy*>& policies) {
   std::set<NextStage> next;
-  const auto advance = [&](const Policy* policy, int place) {
-    if (place == policy->rollout().stages_size()) return;
-    const std::string& text = policy->rollout().stages(place);
-    next.insert({Stage::Of(text).kind, Stage::Of(text).number, text, policy, place});
+  const auto advance = [&](const Policy* policy, int index) {
+    if (index == policy->rollout().stages_size()) return;
+    const std::string& text = policy->rollout().stages(index);
+    next.insert({Stage::Of(text).kind, Stage::Of(text).number, text, policy, index});
   };
   for (const Policy* policy : policies) advance(policy, 0);
   std::string conflict;
   Strategy merged;
-  // Nobody knows whether a count is below another policy's share.
+  // A count may be larger than another policy's share, so begin with one application.
   if (!next.empty() && next.begin()->kind == Stage::kCount && next.rbegin()->kind != Stage::kCount)
     merged.add_stages("1");
   while (!next.empty()) {
-    const auto [kind, number, text, policy, place] = *next.begin();
+    const auto [kind, number, text, policy, index] = *next.begin();
     for (const NextStage& other : std::exchange(next, {})) {
-      advance(other.policy, other.place + (other.text == text ? 1 : 0));
+      advance(other.policy, other.index + (other.text == text ? 1 : 0));
       // A count or a share may choose applications without the label.
       if (conflict.empty() && other.text != text && other.text != "100%" &&
           (kind == Stage::kLabel || other.kind == Stage::kLabel))
@@ -81,7 +81,7 @@ Merge MergedStages(const std::set<const Policy*>& policies) {
     if (std::count(merged.stages().begin(), merged.stages().end(), text) > 0) continue;
     merged.add_stages(text);
     if (merged.stages_size() > kStagesMax) conflict = "its policies have too many stages together";
-    // An author must be able to name these stages.
+    // Drop a stage that makes the list invalid, because an author must be able to pass this list.
     if (!CheckStrategy(merged).ok()) merged.mutable_stages()->RemoveLast();
   }
   return {{merged.stages().begin(), merged.stages().end()}, conflict};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// stages.h: the stages of a rollout, and those that policies ask for. These are pure functions.
+// stages.h: pure functions that parse the stages of a rollout ("2", "25%" or "zone=a"), and merge
+// the stages that policies ask for.
 
 #pragma once
 
@@ -32,8 +33,8 @@ struct Stage {
 // A strategy without stages passes. Errors: InvalidArgument.
 absl::Status CheckStrategy(const Strategy& strategy);
 
-// `wanted` with the times that the policies of the plan ask for, and with their stages if it has
-// none.
+// Returns `wanted` with at least the times that the plan's policies ask for. If `wanted` has no
+// stages, it gets those of the policies.
 Strategy StrategyFor(const etcdserverpb::TxnRequest& plan, const PolicySet& policies,
                      Strategy wanted = {});
 

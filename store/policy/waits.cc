@@ -17,7 +17,7 @@
 namespace store {
 namespace {
 
-// Returns why it cannot be written, or nothing after the write.
+// Writes the undo and returns "", or returns why the undo cannot be written.
 absl::StatusOr<std::string> Undo(const Review::Parts& parts, const LeaseTable& leases,
                                  etcdserverpb::TxnRequest undo, Review::WritePlan write,
                                  WaitRecord* record) {
@@ -61,7 +61,7 @@ absl::StatusOr<std::string> Undo(const Review::Parts& parts, const LeaseTable& l
   return "";
 }
 
-// Empty if the applications have accepted the change.
+// Says what went wrong after the write. Empty if the applications have accepted the change.
 std::string FlawOf(const datum::policy::Outcome& outcome) {
   const datum::policy::Verdict& verdict = outcome.verdict();
   if (outcome.undone_as() != 0)
@@ -71,7 +71,7 @@ std::string FlawOf(const datum::policy::Outcome& outcome) {
   return outcome.is_replaced() ? "one of its keys has changed again before the verdict" : "";
 }
 
-// The record of a rollout outlasts that of its wait.
+// Copies the result into the rollout's record, which is kept longer than the wait's record.
 absl::Status NoteInRollout(const datum::policy::Outcome& outcome, PolicyTable* table) {
   for (const auto& [id, found] : table->state()->proposals) {
     if (!found->proposal().has_rollout() || found->proposal().revision() != outcome.revision())

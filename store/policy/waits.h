@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// waits.h: a written change that waits for its applications, and its automatic undo.
+// waits.h: records that the cluster waits for applications to accept a write, and undoes the write
+// if they refuse it.
 //
 // The undo is planned before the write, so it needs no history. It can only bring back what the
 // keys had just before, and so it passes schemas, reviews and stages.

@@ -69,7 +69,7 @@ std::string CountOfApplications(int count) {
   return absl::StrCat(count, count == 1 ? " application" : " applications");
 }
 
-bool MayPass(const absl::Status& status) {
+bool MayPollAgain(const absl::Status& status) {
   return status.ok() || IsInDoubt(status) || absl::IsResourceExhausted(status);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// applications.h: asks the cluster who follows a prefix.
+// applications.h: asks the cluster which applications follow a prefix, and describes them.
 //
 // Threads: any.
 
@@ -14,14 +14,14 @@
 
 namespace client {
 
-// Its name, user and address. The other gives a reason of its report, if the caller may see that.
-// Both are safe for a terminal.
+// Who returns the name, user and address. ReasonIn returns `reason`, or a note that the caller may
+// not see it. Both texts are safe for a terminal.
 std::string Who(const datum::applications::Application& application);
 std::string ReasonIn(const datum::applications::Application& application,
                      const std::string& reason);
 std::string CountOfApplications(int count);
-// True for the errors after which a poll goes on.
-bool MayPass(const absl::Status& status);
+// True for OK, and for the temporary errors after which polling goes on.
+bool MayPollAgain(const absl::Status& status);
 
 // The revisions are those of a ListRequest. Errors: as in client/client.h.
 absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,

@@ -28,11 +28,12 @@ using datum::applications::ReportRequest;
 // A check or a reload may fail for a cause that passes, such as a program that is still starting.
 constexpr base::Duration kFirstRetry = std::chrono::seconds(2);
 constexpr base::Duration kLongestRetry = std::chrono::minutes(5);
-// With the words before it, this fits into a report.
+// With the start of the error text, this much output fits into a report.
 constexpr size_t kCommandOutputBytes = 900;
 constexpr base::Duration kHealthPause = std::chrono::seconds(1);
 
-// A rollout tries each program, and tells the programs apart by their names.
+// A rollout needs a canary of each program, and tells programs apart by name. So different commands
+// get different names.
 std::string DefaultName(const SyncArguments& wanted) {
   std::array<char, 256> host{};
   gethostname(host.data(), host.size() - 1);
@@ -68,7 +69,7 @@ bool Installer::NoteKeys(const KeysAtMoment& keys) {
   return true;
 }
 
-bool Installer::AwaitKilledRun(const Question& gives_up) const {
+bool Installer::AwaitKilledRun(const Predicate& gives_up) const {
   if (!ChildGuard::IsActiveIn(folder_.versions())) return false;
   std::cerr << "Waiting for the reload of a killed run\n";
   while (!gives_up() && ChildGuard::IsActiveIn(folder_.versions()))
@@ -76,9 +77,9 @@ bool Installer::AwaitKilledRun(const Question& gives_up) const {
   return true;
 }
 
-void Installer::Take(KeysAtMoment keys, const Question& may_have_ended) {
+void Installer::Take(KeysAtMoment keys, const Predicate& may_have_ended) {
   is_trial_written_ = false;
-  // A new trial falls back to the good files, which lack all that was written during the last one.
+  // A failed trial returns to the good files. So first add what was written during the last trial.
   if (trial_.has_value() && report_.tried_ms() == 0 && folder_.HasTrial()) {
     stored_ = keys;
     LeaveEndedTrial();
@@ -108,7 +109,7 @@ void Installer::Take(KeysAtMoment keys, const Question& may_have_ended) {
                 << base::Printable(report_.refusal()) << "\n";
     }
   }
-  // A check may refuse the stored keys, and the trial must end nevertheless.
+  // The trial must end also if a check has refused the stored keys.
   ReturnToGood();
   PlanReload();
   report_.set_refused_revision(refusal_.ok() ? 0 : keys.revision);
@@ -132,14 +133,14 @@ void Installer::SetTrial(datum::applications::Trial trial) {
   if (trial.rollout() != 0 && report_.trial_failure().empty()) trial_ = std::move(trial);
 }
 
-bool Installer::Try(KeysAtMoment keys, const Question& may_have_ended) {
+bool Installer::Try(KeysAtMoment keys, const Predicate& may_have_ended) {
   for (const auto& change : trial_->changes()) {
     datum::config::Change& datum = keys.datums[change.key()];
     if (datum.mod_revision() != change.mod_revision()) return false;
     datum.set_value(change.value());
     if (change.deleted()) keys.datums.erase(change.key());
   }
-  // A running trial may have ended by its write, and must not flip back to the old values.
+  // Never cancel a running trial: if it ended by being written, the old values would come back.
   const absl::Status installed =
       Install(FilesOf(&keys), keys.revision, report_.tried_ms() == 0 ? may_have_ended : nullptr);
   if (!installed.ok()) {
@@ -179,7 +180,7 @@ void Installer::FailTrial(const absl::Status& why) {
 
 void Installer::ForgetTrial() {
   trial_.reset();
-  // The keys were accepted only together with the trial.
+  // The program has accepted the revision only together with the trial's values.
   if (report_.tried_ms() > 0) report_.clear_accepted_revision();
   report_.clear_tried_ms();
 }
@@ -242,7 +243,8 @@ Files Installer::FilesOf(KeysAtMoment* keys) {
   return files;
 }
 
-absl::Status Installer::Install(const Files& files, int64_t revision, const Question& is_unwanted) {
+absl::Status Installer::Install(const Files& files, int64_t revision,
+                                const Predicate& is_unwanted) {
   if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
   if (folder_.HasTrial() && folder_.Has(files)) {
     if (trial_) return absl::OkStatus();
@@ -251,7 +253,7 @@ absl::Status Installer::Install(const Files& files, int64_t revision, const Ques
   }
   const SyncedFolder::Path good = folder_.Good();
   if (good == folder_.Current() && folder_.Has(files)) {
-    // The folder may be read-only.
+    // Ignore an error, because the folder may be read-only.
     folder_.NoteWritten(files, good).IgnoreError();
     good_files_ = files;
     if (!folder_.OwesReload()) return absl::OkStatus();
@@ -309,7 +311,7 @@ absl::Status Installer::SwitchBackTo(const SyncedFolder::Path& good) const {
   return folder_.SwitchTo(good);
 }
 
-// A run without the flag leaves the reload to the next run that has it.
+// A run without --reload leaves the reload to the next run that has the flag.
 absl::Status Installer::Reload(const SyncedFolder::Path& version) const {
   if (wanted_.reload.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(RunHook("--reload", wanted_.reload, version, folder_.versions()));

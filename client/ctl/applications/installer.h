@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// installer.h: puts revisions and trials into the folder of `sync`, and keeps the report about
-// them.
+// installer.h: for `datumctl sync`, writes each revision into the folder, runs the user's check and
+// reload commands, and keeps the report for the cluster. It does the same for a trial: the
+// unwritten values of a rollout. After a failure it returns to the good files, which are the last
+// stored keys that the program has loaded.
 //
 // Threads: one.
 
@@ -32,48 +34,50 @@ struct SyncArguments {
 
 class Installer {
  public:
-  using Question = std::function<bool()>;
+  using Predicate = std::function<bool()>;
 
   // `wanted`, `folder` and `clock` must outlive this.
   Installer(const SyncArguments& wanted, const std::string& prefix, const SyncedFolder* folder,
             const base::Clock* clock);
 
   const datum::applications::ReportRequest& report() const { return report_; }
-  // Before Take, whose commands may hang. Returns true if it has changed the report.
+  // Call this before Take, whose commands may hang. Returns true if it has changed the report.
   bool NoteKeys(const KeysAtMoment& keys);
   bool WantsRetry() const { return clock_.Now() >= retry_at_; }
 
   // Waits for the reload of a killed run. Returns false if there was none.
-  bool AwaitKilledRun(const Question& gives_up) const;
-  // A trial is not begun if `may_have_ended` is true after its check.
-  void Take(KeysAtMoment keys, const Question& may_have_ended = nullptr);
+  bool AwaitKilledRun(const Predicate& gives_up) const;
+  // Installs the keys, with the trial over them if one is set. A new trial is dropped if
+  // `may_have_ended` is true after the check command.
+  void Take(KeysAtMoment keys, const Predicate& may_have_ended = nullptr);
   // The next member may have been restored, so that the same numbers mean other revisions.
   void ForgetRevisions();
 
-  // It counts from the next Take on, whose keys must be read after the trial has come.
+  // Takes effect at the next Take, whose keys must be read after the trial has come.
   void SetTrial(datum::applications::Trial trial);
   // Returns true if a check was due, and has changed the report.
   bool CheckHealth();
   // Returns to the good files, also from the trial of an earlier run.
   void LeaveTrial();
-  // The same, but only if the trial has ended without its write. A next trial stays set.
+  // Like LeaveTrial, but only if the trial has ended without being written. A next trial stays set.
   void LeaveEndedTrial();
-  // From the news of that write until the next Take.
+  // True from the message that the trial was written until the next Take.
   bool is_trial_written() const { return is_trial_written_; }
 
  private:
-  // Returns false if the stored keys count.
-  bool Try(KeysAtMoment keys, const Question& may_have_ended);
+  // Installs the keys with the trial over them. Returns false if it has not done so.
+  bool Try(KeysAtMoment keys, const Predicate& may_have_ended);
   void FailTrial(const absl::Status& why);
   void ForgetTrial();
   void ReturnToGood() const;
-  // After a failed reload, the program may still run with a trial or with refused files.
+  // Schedules a retry: after a failed reload, the program may still run with bad files.
   void PlanReload();
   void RepeatReload();
   Files FilesOf(KeysAtMoment* keys);
   // Errors: Aborted if the files are the cause for certain. Cancelled if `is_unwanted`.
-  absl::Status Install(const Files& files, int64_t revision, const Question& is_unwanted = nullptr);
-  // The program has loaded this version.
+  absl::Status Install(const Files& files, int64_t revision,
+                       const Predicate& is_unwanted = nullptr);
+  // Call this when the program has loaded `version`. Marks it as good, unless it is a trial.
   absl::Status Keep(const Files& files, const SyncedFolder::Path& version, int64_t revision);
   absl::Status SwitchBackTo(const SyncedFolder::Path& good) const;
   absl::Status Reload(const SyncedFolder::Path& version) const;
@@ -85,8 +89,9 @@ class Installer {
   const SyncedFolder& folder_;
   const base::Clock& clock_;
   datum::applications::ReportRequest report_;
+  // The keys that no file can be named after, as in the last warning.
   std::vector<std::string> unfit_;
-  // Empty if this run has not accepted any, or if the commands change them.
+  // Empty if this run has not accepted any files, or if the user's commands change them.
   Files good_files_;
   absl::Status refusal_;
   Files refused_files_;
@@ -94,7 +99,7 @@ class Installer {
   base::TimePoint retry_at_ = base::kForever;
   std::optional<datum::applications::Trial> trial_;
   bool is_trial_written_ = false;
-  // The keys under the trial. They may be newer than the good files.
+  // The stored keys, without the trial's values. They may be newer than the good files.
   std::optional<KeysAtMoment> stored_;
   base::TimePoint tried_from_;
   base::TimePoint checks_at_;

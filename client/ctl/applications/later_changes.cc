@@ -29,8 +29,8 @@ struct KeyRevisions {
 };
 using Revisions = std::map<std::string, KeyRevisions>;
 
-// The keys of the plan, and the new ones that it would have deleted. Errors: Restored() if another
-// write has got the number `written`.
+// Reads the revisions of the plan's keys, and of new keys that the plan would have deleted. Errors:
+// Restored() if another write has got the number `written`.
 absl::StatusOr<Revisions> ReadRevisions(const Client& client, const Plan& plan, int64_t written) {
   Revisions all;
   std::map<std::string_view, std::string_view> values;
@@ -59,7 +59,7 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
   constexpr int kTries = 3;
   for (int tries = 1;; ++tries) {
     auto read = WhileBusy(absl::Seconds(1), [&] { return ReadRevisions(client, plan, written); });
-    // A compaction can overtake the pages.
+    // OutOfRange means that a compaction has passed the revision between two pages.
     const bool repeats = absl::IsUnavailable(read.status()) || absl::IsOutOfRange(read.status());
     if (tries == kTries || !repeats) return read;
   }
@@ -111,7 +111,7 @@ absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t wr
 }
 
 void LaterChanges::Begin(const ListResponse& listing) {
-  met_ = IdsIn(listing);
+  seen_ids_ = IdsIn(listing);
   bool is_one_starting = false;
   for (const MemberApplications& member : listing.members()) {
     for (const Application& one : member.applications()) {
@@ -119,17 +119,17 @@ void LaterChanges::Begin(const ListResponse& listing) {
       if (accepted > plan_.present().revision) accepted = 0;
       is_one_starting |= accepted == 0;
       for (const std::string& prefix : one.report().prefixes()) {
-        Followers& followers = followers_[prefix];
-        followers.least_accepted = std::min(followers.least_accepted, accepted);
-        followers.may_lack_delete |= one.may_lack_delete();
+        Subscribers& subscribers = subscribers_[prefix];
+        subscribers.least_accepted = std::min(subscribers.least_accepted, accepted);
+        subscribers.may_lack_delete |= one.may_lack_delete();
       }
     }
   }
   if (is_one_starting || plan_.Keys(Plan::kChanged).empty()) ReadDeletes();
 }
 
-// Members give no hint for a new application, and a compaction may drop the deletes during the
-// wait.
+// Reads the deletes before the wait, because a compaction may drop them meanwhile, and members may
+// not set `may_lack_delete` for a new application.
 void LaterChanges::ReadDeletes() {
   if (!plan_.owns_prefix()) return;
   const auto keys = PrefixOf(plan_.prefix());
@@ -141,32 +141,32 @@ void LaterChanges::ReadDeletes() {
   }
 }
 
-void LaterChanges::MeetNewcomers(const ListResponse& polled) {
+void LaterChanges::AddNewApplications(const ListResponse& polled) {
   std::set<uint64_t> ids = IdsIn(polled);
-  std::erase_if(ids, [&](uint64_t id) { return !met_.insert(id).second; });
+  std::erase_if(ids, [&](uint64_t id) { return !seen_ids_.insert(id).second; });
   const auto take = [&](const ListResponse& listing) {
     for (const MemberApplications& member : listing.members()) {
       for (const Application& one : member.applications()) {
         if (ids.erase(one.report().id()) == 0) continue;
         for (const std::string& prefix : one.report().prefixes())
-          followers_[prefix].least_accepted = 0;
+          subscribers_[prefix].least_accepted = 0;
       }
     }
   };
   take(polled);
-  // A poll has only the ids of those who have accepted.
+  // A poll lists the applications that have accepted only by id, so ask again for their prefixes.
   if (!ids.empty()) take(ListApplications(client_, plan_.prefix(), 0, 0).value_or(ListResponse()));
-  if (!ids.empty()) followers_[""].least_accepted = 0;
+  if (!ids.empty()) subscribers_[""].least_accepted = 0;
 }
 
 absl::StatusOr<bool> LaterChanges::WasAwaited(const std::string& key, int64_t created_at) const {
   const int64_t planned_at = plan_.present().revision;
   int64_t accepted = planned_at;
   bool may_lack_delete = false;
-  for (const auto& [prefix, followers] : followers_) {
+  for (const auto& [prefix, subscribers] : subscribers_) {
     if (!key.starts_with(prefix)) continue;
-    accepted = std::min(accepted, followers.least_accepted);
-    may_lack_delete |= followers.may_lack_delete;
+    accepted = std::min(accepted, subscribers.least_accepted);
+    may_lack_delete |= subscribers.may_lack_delete;
   }
   if (const auto* const datum = plan_.present().Find(key)) return accepted < datum->mod_revision();
   if (accepted == planned_at) return false;
@@ -174,7 +174,7 @@ absl::StatusOr<bool> LaterChanges::WasAwaited(const std::string& key, int64_t cr
   ASSIGN_OR_RETURN(const auto last, LastChangesOf(client_, key, "", planned_at, 1));
   if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
   if (accepted >= last.compact_revision()) return false;
-  // A compaction may hide the delete. Then only an undo differs from a new key.
+  // A compaction may hide the delete. Assume that the key is new, unless an undo has created it.
   ASSIGN_OR_RETURN(const auto later, LastChangesOf(client_, key, "", created_at, 1));
   if (later.changes().empty() || later.compact_revision() >= created_at)
     return may_lack_delete || IsUndoOfCluster(client_, created_at);

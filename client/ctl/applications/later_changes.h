@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// later_changes.h: finds the keys of a plan that have changed during its wait. An application may
-// skip a revision. That it has accepted a later one says nothing about the values in between.
+// later_changes.h: finds the keys of a plan that somebody has changed again while --wait waited for
+// the applications. An application may skip a revision, so its acceptance of a later revision says
+// nothing about the plan's values.
 //
 // Threads: the main thread. Errors: as in client/client.h.
 
@@ -36,8 +37,9 @@ class LaterChanges {
 
   // Call it before the wait, with the applications from before the write.
   void Begin(const datum::applications::ListResponse& listing);
-  // For each poll of a run without a write. Nobody knows what a newcomer had before it was listed.
-  void MeetNewcomers(const datum::applications::ListResponse& polled);
+  // Call this for each poll of a run that has nothing to write. An application that was not listed
+  // before counts as one that had accepted nothing.
+  void AddNewApplications(const datum::applications::ListResponse& polled);
 
   // `written` is 0 if the plan has no change. Errors: Aborted if a key has changed that the plan
   // has written, or whose state an application had not accepted yet. Also those of
@@ -46,20 +48,20 @@ class LaterChanges {
 
  private:
   // What the applications of a prefix had before the wait.
-  struct Followers {
+  struct Subscribers {
     int64_t least_accepted = INT64_MAX;
-    // The hint of their members, which names no key.
+    // A member says that one of these applications may have missed the delete of some unnamed key.
     bool may_lack_delete = false;
   };
 
   void ReadDeletes();
-  // True if an application may not have had the key as the plan has found it.
+  // True if some application may not have accepted the state of `key` that the plan has read.
   absl::StatusOr<bool> WasAwaited(const std::string& key, int64_t created_at) const;
 
   const Client& client_;
   const Plan& plan_;
-  std::set<uint64_t> met_;
-  std::map<std::string, Followers> followers_;
+  std::set<uint64_t> seen_ids_;
+  std::map<std::string, Subscribers> subscribers_;
   // The last delete of a key before the plan, if ReadDeletes has found it.
   std::map<std::string, int64_t> deleted_at_;
 };

@@ -44,7 +44,7 @@ void PrintRollout(const Command& command, const ProgressResponse& shown) {
   };
   const Proposal& proposal = shown.proposal();
   std::cout << "Rollout " << proposal.id() << " " << EndOfRollout(shown) << "\n";
-  print("It ", NewsOf(shown));
+  print("It ", ActivityOf(shown));
   if (shown.progress().baked_ms() >= 1000)
     print("Baked: ", TimeOfMs(shown.progress().baked_ms() / 1000 * 1000));
   print("Stages: ", StagesOf(proposal.rollout().strategy()));
@@ -69,7 +69,7 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
     if (!each.has_rollout()) continue;
     *list.add_proposals() = each;
     rows.push_back({absl::StrCat(each.id()), StateOfRollout(each),
-                    each.rollout().has_begun() ? PlaceOf(each.rollout()) : "-",
+                    each.rollout().has_begun() ? StageOfRollout(each.rollout()) : "-",
                     each.author().empty() ? "-" : each.author(), each.common_prefix(),
                     each.message()});
   }
@@ -78,7 +78,7 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
   return kDone;
 }
 
-// Shorter than the pauses of the commands that follow the rollout.
+// Shorter than the pauses of commands that follow a rollout, so steering wins under a rate limit.
 constexpr absl::Duration kSteeringPause = absl::Milliseconds(25);
 
 absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
@@ -86,7 +86,7 @@ absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
       absl::Milliseconds(store::OrOneMinute(written.wait().timeout_ms()));
   absl::Status judged = AwaitVerdict(*command, written.revision());
   if (!absl::IsNotFound(judged)) return judged;
-  // If the cluster has only dropped the wait, the rollout has its result.
+  // The cluster has forgotten the wait. Unless it was restored, the rollout still has the result.
   ASSIGN_OR_RETURN(const ProgressResponse shown, WhileBusy(kSteeringPause, [&] {
                      return ReadProgress(*command->client, written.id());
                    }));
@@ -99,7 +99,7 @@ absl::Status AwaitWrittenRollout(Command* command, const Proposal& written) {
 Exit RunRollout(Command* command, const RolloutArguments& wanted, SteerRequest::Action action) {
   const Client& client = *command->client;
   ProgressResponse shown;
-  // Nothing must hold up an abort.
+  // An abort skips these requests, so that nothing can delay it.
   if (action != SteerRequest::ABORT) {
     RETURN_IF_ERROR(CheckServerHasRollouts(client));
     ASSIGN_OR_RETURN(shown,

@@ -28,14 +28,14 @@ std::string StateOfRollout(const Proposal& proposal) {
   return proposal.rollout().is_paused() ? "paused" : "running";
 }
 
-std::string PlaceOf(const datum::policy::Rollout& rollout) {
+std::string StageOfRollout(const datum::policy::Rollout& rollout) {
   const auto& stages = rollout.strategy().stages();
   if (rollout.stage() >= stages.size()) return "past all stages";
   return absl::StrCat("stage ", rollout.stage() + 1, " of ", stages.size(), " (",
                       stages[rollout.stage()], ")");
 }
 
-std::string NewsOf(const ProgressResponse& shown) {
+std::string ActivityOf(const ProgressResponse& shown) {
   const datum::policy::Rollout& rollout = shown.proposal().rollout();
   const datum::policy::Progress& progress = shown.progress();
   if (!progress.waiting().empty()) return "waits: " + progress.waiting();
@@ -54,7 +54,7 @@ std::string EndOfRollout(const ProgressResponse& shown) {
     return absl::StrCat(text, " as revision ", proposal.revision(),
                         proposal.reason().empty() ? "" : ", but ", proposal.reason());
   if (!proposal.closed_by().empty()) text += " by " + proposal.closed_by();
-  if (proposal.rollout().has_begun()) text += ", " + PlaceOf(proposal.rollout());
+  if (proposal.rollout().has_begun()) text += ", " + StageOfRollout(proposal.rollout());
   text = base::Printable(proposal.reason().empty() ? text : text + ": " + proposal.reason());
   const std::string reason = ReasonIn(shown.culprit(), shown.culprit().report().trial_failure());
   return reason.empty() ? text : text + ": " + reason;
@@ -74,12 +74,12 @@ absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& 
               << ", also after Ctrl-C. To end it: datumctl rollout abort " << proposal.id() << "\n";
   for (std::string told;; absl::SleepFor(absl::Milliseconds(250))) {
     const absl::StatusOr<ProgressResponse> shown = ReadProgress(*command.client, proposal.id());
-    if (!MayPass(shown.status()))
+    if (!MayPollAgain(shown.status()))
       return absl::AbortedError(
           absl::StrCat("cannot follow ", name, ": ", shown.status().message()));
     if (!shown.ok()) {
       if (absl::IsResourceExhausted(shown.status())) {
-        // The same user may need the next request for an abort.
+        // Slow down, because the same user may need a request within the rate limit for an abort.
         absl::SleepFor(absl::Seconds(1));
       } else if (std::exchange(told, "-") != "-") {
         std::cerr << "Warning: " << base::Printable(std::string(shown.status().message()))
@@ -94,10 +94,10 @@ absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& 
     if (now.state() != Proposal::OPEN)
       return absl::AbortedError(
           absl::StrCat("nothing was written: ", name, " ", EndOfRollout(*shown)));
-    const std::string news = NewsOf(*shown);
+    const std::string activity = ActivityOf(*shown);
     const std::string line =
-        absl::StrCat("Rollout ", now.id(), ", ", PlaceOf(now.rollout()), ", ", news);
-    if (!news.empty() && std::exchange(told, line) != line)
+        absl::StrCat("Rollout ", now.id(), ", ", StageOfRollout(now.rollout()), ", ", activity);
+    if (!activity.empty() && std::exchange(told, line) != line)
       ProgressOutput(command) << base::Printable(line) << "\n" << std::flush;
   }
 }

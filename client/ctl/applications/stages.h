@@ -19,14 +19,15 @@ namespace client {
 
 std::string TimeOfMs(int64_t time_ms);
 std::string StateOfRollout(const datum::policy::Proposal& proposal);
-std::string PlaceOf(const datum::policy::Rollout& rollout);
-// Empty while there is nothing to say.
-std::string NewsOf(const datum::policy::ProgressResponse& shown);
+std::string StageOfRollout(const datum::policy::Rollout& rollout);
+// Says why the rollout waits, or how it bakes. Empty while there is nothing to say.
+std::string ActivityOf(const datum::policy::ProgressResponse& shown);
 std::string EndOfRollout(const datum::policy::ProgressResponse& shown);
 
 absl::StatusOr<datum::policy::ProgressResponse> ReadProgress(const Client& client, int64_t id);
 
-// Prints each change of an open proposal, and returns it when it is written. It outlasts outages.
+// Prints the progress of an open proposal, and returns the proposal when it is written. It keeps
+// polling during outages.
 // Errors: Aborted with the reason, if it has ended otherwise.
 absl::StatusOr<datum::policy::Proposal> FollowProposal(const Command& command,
                                                        const datum::policy::Proposal& proposal);

@@ -35,12 +35,13 @@ absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string
   RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
   absl::StatusOr<KeysAtMoment> keys = ReadPrefix(client, prefix, std::nullopt);
   if (!absl::IsResourceExhausted(keys.status())) return keys;
-  // Under a limit of requests, the question above may use up the allowance each time.
+  // Under a rate limit, FindClusterInCharge may use up the only allowed request each time.
   absl::SleepFor(absl::Seconds(1));
   return ReadPrefix(client, prefix, std::nullopt);
 }
 
-// Passes each revision to the installer. It uses one member at a time, and takes them in turn.
+// The loop of `datumctl sync`. It passes each revision of the prefix to the installer. It uses one
+// member at a time, and moves to the next member after a failure.
 class SyncLoop {
  public:
   SyncLoop(const Options& options, std::string prefix, Installer* installer)
@@ -53,14 +54,14 @@ class SyncLoop {
       const std::string& endpoint = options_.endpoints[turn % members];
       const absl::Status ended = Follow(endpoint);
       if (ended.ok()) break;
-      // A wrong password or a missing right.
+      // A wrong password or a missing right ends the command, but only before the first good read.
       if (!has_read_ && (absl::IsInvalidArgument(ended) || absl::IsPermissionDenied(ended))) {
         return Fail(ended, kFailed);
       }
       WarnOnce(endpoint, ended);
       // Applications must not all come back at the same moment.
       const size_t rounds = std::min<size_t>(++failures_ / members, 5);
-      // Nobody could tell this application of an abort.
+      // No member answers, so an abort of the rollout could not arrive. Leave the trial.
       if (failures_ > members && !installer_.is_trial_written()) installer_.LeaveTrial();
       absl::SleepFor(absl::Milliseconds(random_.Below(uint64_t{50} << rounds)));
     }
@@ -79,7 +80,7 @@ class SyncLoop {
     installer_.ForgetRevisions();
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
-      // A named pipe may have got a new reader.
+      // Reset the errors of the output, because a named pipe may have got a new reader.
       std::cout.clear();
       std::cerr.clear();
       absl::StatusOr<KeysAtMoment> read = ReadWithinLimit(*client, subscription.get());
@@ -92,7 +93,7 @@ class SyncLoop {
       if (subscription == nullptr) {
         ASSIGN_OR_RETURN(subscription, Subscription::Open(*client, installer_.report(), revision));
       }
-      // Only now, so that a wait for the applications does not take this one for dead.
+      // Block only after the first report, so that a wait does not take this application for dead.
       if (installer_.AwaitKilledRun([&] { return stops_.load(); })) continue;
       installer_.Take(std::move(keys), [&] { return stops_ || subscription->HasTrialOrEnd(); });
       subscription->Report(installer_.report());
@@ -108,8 +109,8 @@ class SyncLoop {
     return absl::OkStatus();
   }
 
-  // A fleet reads at the same moment, and shares its limit of requests. An application that left
-  // its member for that would count as dead.
+  // Retries on the same member under a rate limit, which a fleet hits because it reads all at once.
+  // An application that left its member for that would count as dead.
   absl::StatusOr<KeysAtMoment> ReadWithinLimit(const Client& client, Subscription* subscription) {
     constexpr int kTries = 60;
     absl::StatusOr<KeysAtMoment> keys = ReadCurrent(client, prefix_);
@@ -128,7 +129,7 @@ class SyncLoop {
   // Runs the check if it is due, and leaves the trial if it fails.
   bool FailsHealthCheck(Subscription* subscription) {
     if (stops_ || !installer_.CheckHealth()) return false;
-    // The program may be stopping too.
+    // The check may have failed only because the program is stopping too, so do not report it.
     if (stops_) return false;
     subscription->Report(installer_.report());
     if (installer_.report().trial_failure().empty()) return false;
@@ -139,7 +140,7 @@ class SyncLoop {
   void PassOnTrial(Subscription* subscription) {
     if (auto trial = subscription->TakeTrial()) {
       installer_.SetTrial(*std::move(trial));
-      // The commands may hang with the values of the trial.
+      // Report the rollout first, because the user's commands may hang with the trial's values.
       subscription->Report(installer_.report());
     }
   }
@@ -161,7 +162,7 @@ class SyncLoop {
   base::Random random_{base::EntropySeed()};
   std::atomic<bool> stops_ = false;
   bool has_read_ = false;
-  // Since the last connection that has worked.
+  // Both count from the last connection that has worked.
   size_t failures_ = 0;
   std::set<std::string> causes_;
 };
@@ -176,7 +177,7 @@ void HandleUnlessIgnored(int number, void (*handler)(int)) {
 class DelayedSignals {
  public:
   DelayedSignals() {
-    // The first process of a container ignores them.
+    // The first process of a container ignores these signals.
     if (getpid() == 1) return;
     Handle([](int number) {
       caught = number;
@@ -204,9 +205,10 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
     RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
   ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
-  // A file beyond `ulimit -f` is then a refusal. Commands would inherit SIG_IGN.
+  // A file beyond `ulimit -f` must cause a refusal, and not end the process. This uses an empty
+  // handler, because the user's commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
-  // The reader of the output may end during a trial.
+  // A closed pipe must not end the process, which would leave the files of a trial in place.
   if (!wanted.once) HandleUnlessIgnored(SIGPIPE, [](int) {});
   const auto delayed = wanted.once ? nullptr : std::make_unique<DelayedSignals>();
   const base::SystemClock clock;

@@ -39,7 +39,7 @@ std::string DigestOfFiles(const Files& files) {
     digest.Add(absl::StrCat(name.size(), " ", content.size(), " ", name));
     digest.Add(content);
   }
-  // A link of this length fits into its inode, so a full disk takes it.
+  // A link target of this length fits into the inode, so it can be written on a full disk.
   return absl::BytesToHexString(digest.Finish()).substr(0, 32);
 }
 
@@ -113,7 +113,7 @@ absl::Status FillDurably(const fs::path& folder, const Files& files) {
   return absl::OkStatus();
 }
 
-// Only root may give a folder away, or change that of another user.
+// Copies owner and mode. It ignores errors, because only root may do this for another user.
 void CopyAccess(const fs::path& from, const fs::path& to) {
   struct stat access = {};
   if (lstat(from.c_str(), &access) != 0 || S_ISLNK(access.st_mode)) return;
@@ -121,8 +121,8 @@ void CopyAccess(const fs::path& from, const fs::path& to) {
   std::ignore = chmod(to.c_str(), access.st_mode);
 }
 
-// A watcher of `file` would end if a hard link to it were renamed, and one of `twin` if that were
-// deleted. So only a full disk gets a hard link.
+// Replaces `twin` by a copy of `file`. A hard link is the fallback for a full disk only: renaming
+// it would end a watcher of `file`, and deleting `twin` first ends a watcher of `twin`.
 std::error_code Replace(const fs::path& twin, const fs::path& file) {
   const fs::path next = twin.parent_path() / ".datumctl.tmp";
   std::error_code error;
@@ -288,7 +288,8 @@ absl::StatusOr<std::vector<fs::path>> SyncedFolder::ResetSpares() const {
   return spares;
 }
 
-// The open folder still knows its owner and mode, which may guard secrets.
+// Creates `versions_` again if somebody has deleted it. The old descriptor still has its owner and
+// mode, which may guard secrets.
 absl::Status SyncedFolder::ReplaceIfDeleted() const {
   struct stat old = {};
   if (fstat(lock_, &old) != 0 || old.st_nlink > 0) return absl::OkStatus();
@@ -307,12 +308,12 @@ absl::StatusOr<fs::path> SyncedFolder::Prepare(const Files& files, const std::st
                                                bool is_trial) const {
   RETURN_IF_ERROR(ReplaceIfDeleted());
   const std::string unique = UniqueName();
-  // A crash can leave a second spare. It stays, because it may have a watcher.
+  // A crash can leave a second spare folder. It stays, because it may have a watcher.
   ASSIGN_OR_RETURN(const auto spares, ResetSpares());
   const Path folder = spares.empty() ? versions_ / ("files." + unique) : spares.front();
   RETURN_IF_ERROR(FillDurably(folder, files));
   RETURN_IF_ERROR(NoteWritten(files, folder));
-  // After a restore, a revision can come again with other files.
+  // The name has a random part, because after a restore a revision can come again with other files.
   Path version = versions_ / absl::StrCat(revision, "-", unique, is_trial ? kTrialEnding : "");
   RETURN_IF_ERROR(SetLink(version, folder.filename()));
   return version;
@@ -327,7 +328,7 @@ absl::Status SyncedFolder::TryDeletes(const Files& files, const std::string& rev
   if (std::ranges::all_of(AllBelow(current), stays)) return absl::OkStatus();
   const Path folder = versions_ / absl::StrCat(revision, "-", UniqueName());
   absl::Status checked = Fill(folder, files);
-  // On a full disk, the deletes may be what makes room.
+  // If the disk is too full for the copy, skip this check: the deletes may be what makes room.
   checked = checked.ok() ? check(folder) : absl::OkStatus();
   std::error_code error;
   fs::remove_all(folder, error);
@@ -351,17 +352,18 @@ std::string SyncedFolder::RevisionOf(const Path& version) {
 
 // Both links are relative, because another container may mount the volume elsewhere.
 absl::Status SyncedFolder::SwitchTo(const Path& version) const {
-  // Pollers and ETags compare whole seconds. Prepare has just written to `versions_`.
+  // Pollers and ETags compare whole seconds, so the new files need a later second than the old
+  // ones. The time of `versions_` is the present, because Prepare has just written there.
   time_t second = SecondOf(versions_);
   for (const Path& path : AllBelow(Current())) second = std::max(second, SecondOf(path) + 1);
   for (const Path& path : AllBelow(version)) Touch(path, second);
   RETURN_IF_ERROR(PointAt(version));
-  // The watchers then read the new files through the link.
+  // Wake the watchers of all folders. They then read the new files through the link.
   for (const Path& path : AllBelow(versions_)) Touch(path, second);
   return absl::OkStatus();
 }
 
-// The dot makes datumctl 0.3 refuse the link. It would delete the folders behind the versions.
+// The leading "./" makes datumctl 0.3 refuse the link. It would delete the versions' folders.
 absl::Status SyncedFolder::PointAt(const Path& version) const {
   return SetLink(link_, "." / versions_.filename() / version.filename());
 }

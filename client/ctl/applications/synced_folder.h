@@ -47,7 +47,7 @@ class SyncedFolder {
   // program has not loaded what somebody else has put there.
   bool Has(const Files& files) const { return Has(files, Current()); }
   static bool Has(const Files& files, const Path& version);
-  // Notes the files of a version, unless it has that note. Those of 0.3 have none.
+  // Stores the digest of a version's files, unless it has one. Versions from 0.3 have none.
   absl::Status NoteWritten(const Files& files, const Path& version) const;
 
   // Writes a new version over one that is neither the current nor the good one. So a reader of the
@@ -58,19 +58,19 @@ class SyncedFolder {
   // Prepare would end the watchers of that file, also if the change is then refused.
   absl::Status TryDeletes(const Files& files, const std::string& revision,
                           absl::FunctionRef<absl::Status(const Path& version)> check) const;
-  // Gives the folders that are not in use the current files, and returns those folders. They then
-  // have neither refused files nor deleted secrets.
+  // Copies the current files into the folders that are not in use, and returns those folders. So
+  // they keep neither refused files nor deleted secrets.
   absl::StatusOr<std::vector<Path>> ResetSpares() const;
   // Undoes the edits in a version that was written with `files`, and is not the current one.
   static absl::Status Repair(const Files& files, const Path& version);
   absl::Status SwitchTo(const Path& version) const;
-  // Gives the current files a version of this revision, without events.
+  // Gives the current files a new version name with this revision, without touching the files.
   absl::Status RenameCurrent(int64_t revision) const;
   absl::Status MarkGood(const Path& version) const;
   // True if the program may run with other files than the good ones, or not at all.
   bool OwesReload() const;
   absl::Status SetOwesReload(bool owes) const;
-  // The last files that a reload has refused. MarkGood forgets them.
+  // Remembers the last files that a reload has refused. MarkGood forgets them.
   absl::Status MarkRefused(const Files& files) const;
   bool WasRefused(const Files& files) const;
 

@@ -31,7 +31,7 @@ using datum::applications::MemberApplications;
 using datum::policy::Outcome;
 using datum::policy::Verdict;
 
-// A new leader begins a wait anew.
+// Extra time after --wait's timeout, because a new leader begins the cluster's wait anew.
 constexpr absl::Duration kTimeForElection = absl::Seconds(15);
 
 void PrintGroup(const char* title, const Verdict::Group& group,
@@ -47,9 +47,9 @@ std::string NotKnownAfter(const Command& command, int64_t revision) {
                       absl::FormatDuration(command.arguments.keys.wait_timeout));
 }
 
-// `polled` is the last error of a verdict that is late. Errors: Aborted for a refusal.
-absl::Status Announce(const Command& command, const Verdict& verdict,
-                      const absl::Status& polled = {}) {
+// Prints the verdict. `polled` is the status of the last poll. Errors: Aborted for a refusal.
+absl::Status ReportVerdict(const Command& command, const Verdict& verdict,
+                           const absl::Status& polled = {}) {
   ProgressOutput(command) << "Revision " << verdict.revision() << " is accepted by "
                           << CountOfApplications(verdict.accepted()) << "\n";
   PrintGroup("Needs a restart: ", verdict.restarts(), [](const Application& one) {
@@ -68,7 +68,7 @@ absl::Status Announce(const Command& command, const Verdict& verdict,
     return absl::AbortedError(absl::StrCat("revision ", verdict.revision(), " is refused by ",
                                            CountOfApplications(verdict.refused().count())));
   }
-  if (!MayPass(polled)) return polled;
+  if (!MayPollAgain(polled)) return polled;
   if (verdict.is_late())
     return absl::DeadlineExceededError(absl::StrCat(NotKnownAfter(command, verdict.revision()),
                                                     polled.ok() ? "" : ": ", polled.message()));
@@ -96,7 +96,7 @@ absl::StatusOr<Outcome> AwaitOutcome(const Command& command, int64_t revision,
   absl::StatusOr<datum::policy::OutcomeResponse> answer;
   const auto ask = [&] {
     answer = command.client->RolloutOutcome(request);
-    return answer.ok() ? (answer->outcome().*is_ready)() : !MayPass(answer.status());
+    return answer.ok() ? (answer->outcome().*is_ready)() : !MayPollAgain(answer.status());
   };
   if (!PollUntil(command.arguments.keys.wait_timeout, ask) &&
       (IsInDoubt(answer.status()) || !PollUntil(kTimeForElection, ask))) {
@@ -108,26 +108,26 @@ absl::StatusOr<Outcome> AwaitOutcome(const Command& command, int64_t revision,
   return answer->outcome();
 }
 
-// Returns what has become of the change.
-std::string AnnounceUndo(const Command& command, int64_t undone_as,
-                         absl::FunctionRef<absl::Status()> await) {
+// Prints the undo, waits for its verdict, and returns a sentence about the result.
+std::string ReportUndo(const Command& command, int64_t undone_as,
+                       absl::FunctionRef<absl::Status()> await) {
   ProgressOutput(command) << "Rolled back as revision " << undone_as << "\n" << std::flush;
   const absl::Status judged = await();
   return absl::StrCat("It was rolled back", judged.ok() ? "" : ", but ", judged.message());
 }
 
-// The same for a change that the cluster has judged.
-std::string FateOf(const Command& command, const Outcome& outcome) {
+// Says whether the cluster has undone a change that has failed. Calls ReportUndo if it has.
+std::string DescribeUndo(const Command& command, const Outcome& outcome) {
   if (!outcome.undo_failure().empty()) return "The rollback has failed: " + outcome.undo_failure();
   if (outcome.undone_as() == 0) return "The change stays";
-  return AnnounceUndo(command, outcome.undone_as(), [&]() -> absl::Status {
+  return ReportUndo(command, outcome.undone_as(), [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const Outcome last,
                      AwaitOutcome(command, outcome.revision(), &Outcome::is_over));
-    return Announce(command, last.undo_verdict());
+    return ReportVerdict(command, last.undo_verdict());
   });
 }
 
-// The parts of `outer` that the applications follow. True if one of them has had keys.
+// The parts of `outer` that applications follow, each with whether an application has had keys.
 std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListResponse& listing) {
   std::map<std::string, bool> all;
   for (const MemberApplications& member : listing.members()) {
@@ -144,8 +144,9 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
   return all;
 }
 
-// The cluster judges and undoes a change. This class does so where the cluster cannot: before
-// format 7, beyond its bounds, and if there is nothing to write.
+// Writes a plan, and waits for the applications. Usually the cluster judges and undoes the change.
+// This class does so itself before format 7, beyond the cluster's bounds for waits, and if there is
+// nothing to write.
 class Waiter {
  public:
   Waiter(const Command& command, Plan* plan)
@@ -158,7 +159,7 @@ class Waiter {
     if (wanted_.waits() && plan_.Keys(Plan::kChanged).empty()) FindEarlierChanges();
     // The rights of `put` and `del` need not cover a prefix.
     if (wanted_.waits() || (wanted_.rolls_out() && !plan_.prefix().empty()))
-      RETURN_IF_ERROR(MeetApplications());
+      RETURN_IF_ERROR(ListBeforeWrite());
     ASSIGN_OR_RETURN(const int64_t written, plan_.Run(command_, message, asks));
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
@@ -170,7 +171,7 @@ class Waiter {
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
-        outcome.has_verdict() ? Announce(command_, outcome.verdict()) : Await(written);
+        outcome.has_verdict() ? ReportVerdict(command_, outcome.verdict()) : Await(written);
     if (judged.ok()) return later_.CheckNotReplaced(written);
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
@@ -185,13 +186,13 @@ class Waiter {
         absl::IsAborted(judged) && wanted_.rollback_on_refusal && outcome.undone_as() == 0;
     const std::string fate = undoes                ? Undo(written, is_own)
                              : MayBeUndone(judged) ? "The cluster may still roll it back"
-                                                   : FateOf(command_, outcome);
+                                                   : DescribeUndo(command_, outcome);
     return absl::AbortedError(absl::StrCat(judged.message(), ". ", fate));
   }
 
  private:
-  // One that the change kills is then missed, and does not just drop out of the list.
-  absl::Status MeetApplications() {
+  // Lists the applications first, so that one that the change kills counts as gone.
+  absl::Status ListBeforeWrite() {
     ASSIGN_OR_RETURN(
         listing_, ListApplications(*command_.client, plan_.prefix(), 0, plan_.present().revision));
     bool is_followed = !listing_.removed_ids().empty();
@@ -217,7 +218,7 @@ class Waiter {
     if (deletes) deletes_until_ = plan_.present().revision;
   }
 
-  // No key is left of a delete, so the applications must have the last change of their prefixes.
+  // A delete leaves no key with a revision, so applications must accept their prefix's last change.
   absl::Status FindLastChanges(const ListResponse& listing) {
     if (deletes_until_ == 0) return absl::OkStatus();
     for (const auto& [prefix, had_keys] : PrefixesWithin(plan_.prefix(), listing)) {
@@ -228,7 +229,8 @@ class Waiter {
                                                         keys.range_end(), deletes_until_, 1));
         last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
       }
-      // With 1, a refusal and `may_lack_delete` count.
+      // The history has no change, perhaps after a compaction. Verdicts ignores an application that
+      // needs revision 0. With 1, it still sees a refusal and `may_lack_delete`.
       if (had_keys && last_changes_[prefix] == 0) last_changes_[prefix] = 1;
     }
     return absl::OkStatus();
@@ -239,7 +241,7 @@ class Waiter {
     ASSIGN_OR_RETURN(const ListResponse listing,
                      ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    if (revision == plan_.present().revision) later_.MeetNewcomers(listing);
+    if (revision == plan_.present().revision) later_.AddNewApplications(listing);
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
   }
@@ -254,19 +256,19 @@ class Waiter {
     return verdicts;
   }
 
-  // Empty if the cluster has no verdict that counts.
+  // Returns an empty outcome if the cluster has no verdict, or one that lacks applications.
   absl::StatusOr<Outcome> AskCluster(int64_t written) {
     if (written == 0) return Outcome();
     absl::StatusOr<Outcome> outcome = AwaitOutcome(command_, written, &Outcome::has_verdict);
     if (absl::IsAborted(outcome.status())) {
-      // It prints the lines that scripts know.
-      Announce(command_, VerdictsOn(written).Result()).IgnoreError();
+      // The wait has timed out. Still print the usual lines, because scripts parse them.
+      ReportVerdict(command_, VerdictsOn(written).Result()).IgnoreError();
       return outcome;
     }
     asked_ = outcome.status();
     if (!outcome.ok()) return Outcome();
     const Verdict& verdict = outcome->verdict();
-    // A member that has died has taken the knowledge of its applications with it.
+    // The cluster does not know the applications of a member that has died, but listing_ may.
     const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
                              verdict.accepted() + verdict.gone().count() <
                                  VerdictsOn(written).Result().pending().count();
@@ -277,8 +279,8 @@ class Waiter {
     return misses_some || is_blind ? Outcome() : outcome;
   }
 
-  // The cluster goes on without a caller whose login has ended. It hides its wait from a caller who
-  // has lost the right.
+  // True if the cluster may have a wait that this caller cannot see, and may still undo the change.
+  // That happens when the caller's login has ended, or the caller has lost the right.
   bool MayBeUndone(const absl::Status& judged) const {
     if (!wanted_.rollback_on_refusal || asked_.ok() || absl::IsUnimplemented(asked_)) return false;
     return !absl::IsNotFound(asked_) || absl::IsPermissionDenied(judged);
@@ -291,11 +293,11 @@ class Waiter {
     const bool is_done = PollUntil(wanted_.wait_timeout, [&] {
       const absl::StatusOr<bool> is_over = Poll(&verdicts, revision);
       polled = is_over.status();
-      return is_over.value_or(!MayPass(polled));
+      return is_over.value_or(!MayPollAgain(polled));
     });
     Verdict verdict = verdicts.Result();
     verdict.set_is_late(!is_done);
-    return Announce(command_, verdict, polled);
+    return ReportVerdict(command_, verdict, polled);
   }
 
   std::string Undo(int64_t written, const absl::Status& is_own) {
@@ -304,14 +306,14 @@ class Waiter {
       return plan_.Undo(*command_.client, written, message);
     });
     if (!undone.ok()) return absl::StrCat("The rollback has failed: ", undone.status().message());
-    return AnnounceUndo(command_, *undone, [&] { return Await(*undone); });
+    return ReportUndo(command_, *undone, [&] { return Await(*undone); });
   }
 
   const Command& command_;
   const PrefixArguments& wanted_;
   Plan& plan_;
   const base::SystemClock clock_;
-  // From before the change.
+  // The applications before the write.
   ListResponse listing_;
   LaterChanges later_;
   // Why AskCluster has got no outcome.
@@ -343,9 +345,9 @@ absl::Status AwaitProposal(const Command& command, datum::policy::Proposal propo
 
 absl::Status AwaitVerdict(const Command& command, int64_t revision) {
   ASSIGN_OR_RETURN(const Outcome outcome, AwaitOutcome(command, revision, &Outcome::has_verdict));
-  const absl::Status judged = Announce(command, outcome.verdict());
+  const absl::Status judged = ReportVerdict(command, outcome.verdict());
   if (!judged.ok())
-    return absl::AbortedError(absl::StrCat(judged.message(), ". ", FateOf(command, outcome)));
+    return absl::AbortedError(absl::StrCat(judged.message(), ". ", DescribeUndo(command, outcome)));
   if (!outcome.is_replaced()) return absl::OkStatus();
   return absl::AbortedError(
       "somebody has changed one of its keys again, so the applications may have accepted only "

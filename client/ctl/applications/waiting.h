@@ -17,7 +17,7 @@ namespace client {
 // Returns the exit code.
 int WriteAndWait(const Command& command, Plan* plan, const std::string& message, Asks asks);
 
-// With --wait, follows a proposal through its review and its stages, and then does the same.
+// With --wait, follows a proposal through its review and its stages, and then calls AwaitVerdict.
 absl::Status AwaitProposal(const Command& command, datum::policy::Proposal proposal);
 
 // Prints what the cluster's wait for this revision has found. OK if the applications have accepted.

@@ -45,7 +45,8 @@ absl::Status CheckFiles(const std::string& folder, const Files& files, const Pat
                                     "--no-check-for skips it for some files");
 }
 
-// A pattern may fit nothing, as ".env" does in a clean checkout. But these were meant otherwise.
+// Warns of an --exclude that includes the folder's name or a comma, and so misses its files. Other
+// patterns may fit nothing, as ".env" does in a clean checkout.
 void WarnOfPatterns(const std::string& folder, const std::vector<std::string>& patterns,
                     const Files& files, Plan* plan) {
   const auto normal = [](const std::filesystem::path& path) {
@@ -129,7 +130,7 @@ Exit RunApply(Command* command) {
   if (present->datums.empty()) {
     for (std::string& slip : IfMistyped(*command->client, prefix)) plan.Warn(std::move(slip));
   }
-  // What an unset variable leaves of "/$APP".
+  // A script's "/$APP" becomes "/" if the variable is not set.
   if (prefix.size() <= 1 && (present->datums.empty() || !plan.Keys(Plan::kDeleted).empty())) {
     plan.Warn("the prefix " + GoQuoted(prefix) + " is the top of the store");
   }

@@ -48,7 +48,7 @@ std::optional<std::string_view> ValueOf(const KeysAtMoment& keys, const std::str
   return datum == nullptr ? std::nullopt : std::optional<std::string_view>(datum->value());
 }
 
-// Names leave out `hidden_bytes` of each key. Returns true if there is a difference.
+// Prints keys without their first `hidden_bytes`. Returns true if there is a difference.
 bool Print(const KeysAtMoment& before, const KeysAtMoment& after, size_t hidden_bytes,
            bool is_json) {
   std::set<std::string> keys;

@@ -36,7 +36,8 @@ absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string
     return absl::ErrnoToStatus(errno, "cannot write " + path);
   // The variables may have flags and quotes.
   const std::string script = R"(trap : INT QUIT; eval "${VISUAL:-${EDITOR:-vi}}" '"$1"')";
-  // Ctrl-C belongs to the editor. The other signals must not leave a secret in the file unnoticed.
+  // Ctrl-C belongs to the editor. SIGTERM and SIGHUP take effect only after the editor has ended,
+  // so that no file with a secret stays behind unnoticed.
   static volatile std::sig_atomic_t must_end = 0;
   const auto note = [](int number) {
     must_end = must_end || number == SIGTERM || number == SIGHUP;
@@ -48,7 +49,7 @@ absl::StatusOr<std::string> RunEditor(const std::string& path, const std::string
   if (code != 0) return absl::AbortedError(absl::StrCat("the editor has exited with ", code));
   ASSIGN_OR_RETURN(std::string value,
                    base::ReadSmallFile(path, datum::config::ApplyRequest::BYTES_MAX));
-  // Editors end the last line. That would change a password or a number.
+  // Editors add a final newline. Remove it, because it would change a password or a number.
   const auto [cr, lf] = LineEndsLike(old);
   const bool is_new_file = old.empty() && value.find('\n') + 1 != value.size();
   if (value.ends_with(lf) && !old.ends_with(lf) && !is_new_file) {

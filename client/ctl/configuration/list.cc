@@ -53,7 +53,7 @@ Exit RunList(Command* command, const ListArguments& wanted) {
     ++count;
   };
   const std::string folder = FolderPrefix(wanted.prefix);
-  // Without a prefix, a list with only "/" would tell nothing.
+  // Skip a leading slash, or `ls` without a prefix would print only "/".
   const size_t from = wanted.recursive ? SIZE_MAX : std::max<size_t>(folder.size(), 1);
   // The name may also be that of a key. A user may have rights on only one of the two.
   if (folder != wanted.prefix)

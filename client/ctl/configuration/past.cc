@@ -94,7 +94,7 @@ absl::StatusOr<KeysAtMoment> ReadPrefix(const Client& client, const std::string&
   request.set_range_end(range.range_end());
   if (at.has_value()) *request.mutable_at() = *at;
   ASSIGN_OR_RETURN(KeysAtMoment keys, ReadPages(client, std::move(request), keeps));
-  // A compaction can overtake the pages.
+  // A compaction between two pages can make even a read of the present incomplete.
   if (!at.has_value()) RETURN_IF_ERROR(keys.CheckComplete());
   return keys;
 }

@@ -36,7 +36,7 @@ struct KeysAtMoment {
 // an endpoint that is neither. Errors: IsReadOnlyRefusal; those of a cluster that does not answer.
 absl::Status FindClusterInCharge(const Client& client, const std::string& prefix);
 
-// The same for a command that only reads. It warns of a refusal.
+// Like FindClusterInCharge for a command that only reads. A standby or a fence causes a warning.
 absl::Status PreferClusterInCharge(const Client& client, const std::string& prefix);
 
 // Calls `keeps` with each datum of the prefix. The result has those for which it returns true, up

@@ -114,7 +114,8 @@ void Plan::WarnOfDeletions() {
   if (!keys.empty()) Warn("this deletes " + Examples(keys) + " that a program holds by a lease");
 }
 
-// The revert of a commit finds the stored keys unchanged while that commit is being rolled out.
+// Warns if a running rollout will change a key that this plan leaves as it is. Otherwise the revert
+// of a git commit that is still being rolled out would silently do nothing.
 void Plan::WarnOfRollouts(const Client& client) {
   std::vector<std::string> all = Keys(kAll);
   std::ranges::sort(all);
@@ -212,7 +213,7 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;
   if (!writes) asks = Asks::kNever;
-  // A plain write may need all of a limit of requests.
+  // A plain write skips this warning, whose requests could use up the user's rate limit.
   if (writes_ == 0 || wanted.rolls_out()) WarnOfRollouts(*command.client);
   if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
@@ -287,7 +288,7 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   for (const auto& step : planned.steps()) {
     if (step.edit().action() != Edit::CHECK) *inverse.add_edits() = step.edit();
   }
-  // It compares each key, so it cannot be written twice.
+  // A retry is safe: the request compares each key, so it cannot be written twice.
   auto response = Send(client, inverse);
   for (int tries = 1; tries < kTries && absl::IsUnavailable(response.status()); ++tries) {
     response = Send(client, inverse);

@@ -26,7 +26,7 @@ class Plan {
 
   // Each key may be given once. `note` is printed beside it.
   void Put(const std::string& key, std::string value, int64_t lease, std::string note = "");
-  // For a change that is planned already.
+  // Adds an edit that is complete already, such as a step of a rollback.
   void Add(datum::config::Edit edit, std::string note = "");
   void Delete(const std::string& key);
   void Skip(const std::string& key, std::string reason);
@@ -96,7 +96,7 @@ datum::config::Wait WaitOf(const PrefixArguments& wanted);
 
 absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease);
 
-// True if the cluster has not answered.
+// True if the cluster has not answered, so a write may or may not have happened.
 bool IsInDoubt(const absl::Status& call);
 
 }  // namespace client

@@ -50,7 +50,7 @@ Exit DeleteByPlan(const Command& command, const etcdserverpb::DeleteRangeRequest
   etcdserverpb::RangeRequest range = RangeOf(request.key());
   range.set_range_end(request.range_end());
   range.set_keys_only(true);
-  // The plan refuses the one key too many.
+  // Read one key too many, so that the plan refuses a range that is too large.
   range.set_limit(datum::config::ApplyRequest::EDITS_MAX + 1);
   ASSIGN_OR_RETURN(const auto present, ReadTargets(*command.client, range));
   Plan plan("", &present, /*owns_prefix=*/false);

@@ -136,7 +136,7 @@ Surprises SurprisesOfPurge(const RetentionArguments& wanted) {
   return surprises;
 }
 
-// It brings back the rule, but no version that was dropped.
+// The printed command brings back the rule, but no version that was dropped.
 void PrintUndoOfRule(const Arguments& arguments, const std::string& prefix,
                      const RetentionRule* old) {
   const bool existed = old != nullptr && old->prefix() == prefix;

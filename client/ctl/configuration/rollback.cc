@@ -127,7 +127,7 @@ Exit RunRollback(Command* command) {
   RETURN_IF_ERROR(FindClusterInCharge(client, prefix));
   ASSIGN_OR_RETURN(RollbackResponse planned, PlanAllPages(client, wanted));
   RETURN_IF_ERROR(CheckPlanned(client, wanted, planned));
-  // Watchers and the history of earlier releases have seen the puts before the deletions.
+  // Puts come before deletes, because watchers and the history had that order in earlier releases.
   std::stable_partition(planned.mutable_steps()->pointer_begin(),
                         planned.mutable_steps()->pointer_end(), [](const RollbackStep* step) {
                           return step->edit().action() != datum::config::Edit::DELETE;
@@ -162,7 +162,7 @@ void AddRollback(CLI::App* parent, Arguments* arguments) {
   CLI::Option* const to = AddWhen(app, "--to", &keys->to, "the moment to go back to");
   app->add_option("--undo", keys->undo, "in place of --to: take back only this revision's changes")
       ->check(CheckAboveZero, "POSITIVE")
-      // As for --to, 010 is ten.
+      // Read the number as decimal, as --to does. CLI11 would take 010 for octal.
       ->transform([](const std::string& text) {
         int64_t number = 0;
         return absl::SimpleAtoi(text, &number) ? absl::StrCat(number) : text;

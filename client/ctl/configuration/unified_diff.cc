@@ -24,7 +24,7 @@ struct Row {
   std::string_view line;
 };
 
-// The lines have their ends.
+// Each line keeps its newline.
 Lines LinesOf(std::string_view text) {
   Lines lines;
   while (!text.empty()) {
@@ -34,7 +34,7 @@ Lines LinesOf(std::string_view text) {
   return lines;
 }
 
-// Without the other lines, two texts that have little in common need no quadratic time.
+// Keeps the lines that `other` has too. So the diff of very different texts is not quadratic.
 Lines AlsoIn(Lines lines, const Lines& other) {
   const absl::flat_hash_set<std::string_view> known(other.begin(), other.end());
   std::erase_if(lines, [&](std::string_view line) { return !known.contains(line); });

@@ -187,7 +187,7 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   }
   RETURN_IF_ERROR(
       Confirm(command.arguments, surprises, wanted.dry_run ? Asks::kNever : Asks::kIfSurprised));
-  // First, so that no bad value can come in behind the scan.
+  // Set the policy before the scan, so that no bad value can come in behind the scan.
   if (!wanted.dry_run) RETURN_IF_ERROR(client.PolicySet(request).status());
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   if (!wanted.dry_run)

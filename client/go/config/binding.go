@@ -70,7 +70,7 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	// After the verdict of this binding is noted.
+	// This is deferred, so that no report goes out before this binding has accepted or refused.
 	defer c.reporter.noteBinding()
 	last := update(c.View())
 	if last != nil && c.View().rollout != 0 {
@@ -78,7 +78,7 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 		last = update(c.View())
 	}
 	c.bindings = append(c.bindings, func(view *View) error {
-		// The end of the trial would have no value to give back.
+		// A binding without a good value skips the trial, because it could not return from it.
 		if view.rollout != 0 && good == nil && last != nil {
 			c.reporter.reads.untried.Store("a binding without a good value", false)
 			last = update(c.stored.Load())

@@ -67,6 +67,6 @@ func (c *cache) fallBack(accepts func(*View) bool) (bool, error) {
 		return true, err
 	}
 	c.hasReplaced = false
-	// Another binding may need it.
+	// Keep the refused view too, because another binding may accept only that one.
 	return true, writeCacheFile(c.previousFile(), c.options.Prefix, newest)
 }

@@ -68,7 +68,7 @@ type Options struct {
 // Config follows one prefix. All its methods are safe for concurrent use.
 type Config struct {
 	options Options
-	// They differ during a trial.
+	// view is what the application sees, and stored is the same without the values of a trial.
 	view, stored atomic.Pointer[View]
 	stop         context.CancelFunc
 	running      sync.WaitGroup
@@ -79,12 +79,12 @@ type Config struct {
 	mutex sync.Mutex
 	// Each returns why it refuses the view.
 	bindings []func(*View) error
-	// Why they refuse the present view.
+	// Why the bindings refuse the present view.
 	refusal error
 	// The view that belongs in the cache file, if it is not there yet.
 	unsaved *View
 	trial   *trial
-	// Takes the newest message that has come between the write of the trial and its revision.
+	// Handles the newest trial message that came while a written trial waited for its revision.
 	nextTrial func()
 }
 
@@ -167,7 +167,7 @@ func (c *Config) useCacheFile() {
 	}
 }
 
-// knownRevision is that of the view, or before the first view that of the cache file, or 0.
+// knownRevision is the revision of the view, or before the first view that of the cache file, or 0.
 func (c *Config) knownRevision() int64 {
 	if view := c.View(); view != nil {
 		return view.revision

@@ -29,10 +29,10 @@ const (
 // A follower makes the views of a Config. It uses one member at a time, and takes them in turn.
 type follower struct {
 	config *Config
-	// Gets nil after a load, and the error after a round without one.
+	// Wakes Open. It gets nil after a load, and the error when all endpoints have failed.
 	news chan<- error
 
-	// All count from the last watch that has worked on a cluster in charge.
+	// These three are reset when a watch works on a cluster in charge (no standby, and not fenced).
 	failures int
 	told     causes
 	round    round
@@ -70,7 +70,7 @@ func (f *follower) run(life context.Context) {
 	}
 }
 
-// On a slow link, a page may need more time.
+// patience is the timeout. It grows with failures, because a page may need longer on a slow link.
 func (f *follower) patience() time.Duration {
 	options := &f.config.options
 	return options.Timeout * time.Duration(1+min(f.failures/len(options.Endpoints), 5))
@@ -83,7 +83,8 @@ func (f *follower) fail(endpoint string, err error) {
 	if errors.Is(err, errStandby) {
 		f.round.standby = endpoint
 	} else if err = f.reportOnce(endpoint, err); isRefusal(err) {
-		// It counts only after all were asked: a standby or a fenced cluster may have outdated users.
+		// A refused login counts only after all endpoints were asked: a standby or a fenced cluster
+		// may have outdated users.
 		f.round.refusal = err
 	}
 	if view := f.config.stored.Load(); f.failures > members && view != nil && !view.stale {
@@ -120,21 +121,21 @@ func (f *follower) mayFallBack() bool {
 func (f *follower) fallBack(life context.Context) int {
 	standby := f.round.standby
 	f.round = round{}
-	scouts := startScouts(life, f.config, f.patience(), f.told)
-	for scouts.search.Err() == nil {
+	probers := startProbers(life, f.config, f.patience(), f.told)
+	for probers.search.Err() == nil {
 		f.reportOnce(standby, errors.New("no cluster in charge answers, so this standby is used"))
-		err := inSession(scouts.search, &f.config.options, standby, f.patience(), f.followStandby)
-		if scouts.search.Err() != nil {
+		err := inSession(probers.search, &f.config.options, standby, f.patience(), f.followStandby)
+		if probers.search.Err() != nil {
 			break
 		}
 		f.failures++
 		f.tell(f.reportOnce(standby, err))
 		select {
-		case standby = <-scouts.standbys:
-		case <-scouts.search.Done():
+		case standby = <-probers.standbys:
+		case <-probers.search.Done():
 		}
 	}
-	return scouts.result()
+	return probers.result()
 }
 
 func (f *follower) tell(err error) {
@@ -191,9 +192,9 @@ func (f *follower) followStandby(s *session) error {
 func (f *follower) keepReporting(s *session) {
 	for told := (causes{}); ; {
 		err := f.config.reporter.send(s.ctx, s.client.ActiveConnection(), f.config.takeTrial)
-		// If the session fails too, its own error is enough.
+		// Pause first: if the session fails too, its own error is enough.
 		pause(s.ctx, s.interval)
-		// Without the call, no abort would arrive.
+		// End the trial, because without the Report call no abort of the rollout would arrive.
 		f.config.takeTrial(s.ctx, &applicationspb.Trial{})
 		if s.ctx.Err() != nil || status.Code(err) == codes.Unimplemented {
 			return
@@ -205,7 +206,8 @@ func (f *follower) keepReporting(s *session) {
 }
 
 func (f *follower) load(s *session, revision int64) error {
-	// A start uses the cache file as soon as each member has refused once.
+	// At the start, do not wait for a rate limit until each member has failed once, so that Open
+	// can use the cache file.
 	s.waitsForLimit = f.config.stored.Load() != nil || f.failures >= len(f.config.options.Endpoints)
 	prefix := f.config.options.Prefix
 	values := map[string]string{}

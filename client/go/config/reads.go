@@ -20,9 +20,10 @@ type reads struct {
 	// Above readKeysMax, all keys count as read.
 	count                       atomic.Int64
 	hasListed, hasListedLoosely atomic.Bool
-	// A loose read has found no room, so any key may have been read loosely.
+	// names was full at a loose read, so any key may have been read loosely.
 	hasLostLoose atomic.Bool
-	// The names of a trial that were read loosely, and only before it. True if a list shows the change.
+	// The keys of the trial that were read loosely, and only before the trial. The value is true if
+	// a call of Names is enough to see the change.
 	untried sync.Map
 	// Has a *use for each binding without a callback.
 	uses sync.Map
@@ -49,7 +50,7 @@ func (u *use) noteGet() {
 func (u *use) beginTrial(t *trial) {
 	u.reads.beginTrial(t)
 	u.untried.Store(nil)
-	// The reader of a binding that nobody gets may use the values by itself.
+	// If Get was never called, the binding's read function may put the values to use by itself.
 	if name := u.reads.anyUntried(); name != "" && u.wasGot.Load() {
 		u.untried.Store(&name)
 	}

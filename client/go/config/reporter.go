@@ -21,7 +21,8 @@ import (
 
 const reportInterval = time.Duration(applicationspb.ReportRequest_REPEAT_SECONDS) * time.Second
 
-// A binding may still come and refuse the view. An application without one just reads the views.
+// No acceptance is reported for this long, or until the first binding, which may refuse the view.
+// An application without a binding just reads the views.
 const bindingWait = 15 * time.Second
 
 // Reports that come at once would slow down the member while it sends the change to the others.
@@ -40,13 +41,14 @@ type reporter struct {
 
 	mutex  sync.Mutex
 	report *applicationspb.ReportRequest
-	// The rollout of a trial that waits for a long callback. It is loaded even if it ends meanwhile.
+	// The rollout of a trial that has arrived, and waits for a long callback. Reports name it,
+	// because the application will load the trial even if the rollout ends meanwhile.
 	arrived int64
 	// Until then, no acceptance is sent.
 	acceptsFrom time.Time
 	// An application without any callback may have read its settings only at its start.
 	hasCallback bool
-	// Closed at the end of the last call.
+	// Closed when the newest Report call ends.
 	ended <-chan struct{}
 }
 
@@ -84,7 +86,7 @@ func (r *reporter) judge(view *View, refusal error) {
 	} else {
 		r.report.RefusedRevision = view.revision
 		r.report.Refusal = cut(refusal.Error(), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
-		// A new binding takes an acceptance back.
+		// A new binding can refuse a revision that was accepted already.
 		if r.report.AcceptedRevision >= view.revision {
 			r.report.AcceptedRevision = 0
 		}
@@ -162,7 +164,7 @@ func (r *reporter) noteTrial(tried time.Duration, failure error) {
 
 // setTried needs the mutex.
 func (r *reporter) setTried(tried time.Duration) {
-	// The keys were accepted only together with the trial.
+	// The application has accepted the revision only together with the trial's values.
 	if tried == 0 && r.report.TriedMs > 0 {
 		r.report.AcceptedRevision = 0
 	}

@@ -18,7 +18,7 @@ const healthInterval = time.Second
 // A trial has the values of a rollout. They lie over the stored keys, and are never saved.
 type trial struct {
 	rollout, basedOn, writtenAs int64
-	// The call that has told writtenAs.
+	// The Report call on which writtenAs has arrived.
 	writtenIn context.Context
 	// By name.
 	changes map[string]*applicationspb.Trial_Change
@@ -56,8 +56,8 @@ func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 	c.setTrial(call, sent)
 }
 
-// expectLoad lets a load end a trial whose write an earlier call has told. A restored cluster may
-// never reach that revision.
+// expectLoad makes the next load end a written trial, if its writtenAs came on a call that has
+// ended. A restored cluster may never reach that revision.
 func (c *Config) expectLoad(revision int64) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -68,7 +68,7 @@ func (c *Config) expectLoad(revision int64) {
 
 // The next four need the mutex.
 
-// setTrial does nothing after the end of the call, because a later call knows better.
+// setTrial ignores a message whose call has ended, because the next call brings the current trial.
 func (c *Config) setTrial(call context.Context, sent *applicationspb.Trial) {
 	if call.Err() != nil || c.stored.Load() == nil || c.trial != nil && c.trial.rollout == sent.Rollout {
 		return

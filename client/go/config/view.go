@@ -23,7 +23,7 @@ type View struct {
 	reads    *reads
 	// A binding has got this view.
 	isBound bool
-	// Those of that binding, if it has no callback.
+	// The reads of that binding, if it has no callback.
 	ownReads *reads
 }
 

@@ -41,7 +41,7 @@ std::shared_ptr<const ApplicationTable::Entry> WithoutDoubtfulAcceptance(
   return copy;
 }
 
-// Visits the values of those keys of the map with which `key` begins.
+// Visits each value of the map whose key is a prefix of `key`.
 void ForEachPrefixOf(auto& by_prefix, std::string_view key, const auto& visit) {
   for (auto place = by_prefix.upper_bound(key); place != by_prefix.begin();) {
     const std::string& prefix = (--place)->first;
@@ -243,12 +243,12 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
         auto* const listed = list.add_applications();
         *listed = entry->application;
         listed->set_may_lack_delete(MayLackDelete(request, report));
-        // A member of 0.3 would pass the names on to any caller.
+        // A member of 0.3 would pass the names of these settings on to any caller.
         if (!request.guards_restarts()) HideRestartNames(listed->mutable_report());
         continue;
       }
     }
-    // Whoever waits takes an application that is left out for one without an answer.
+    // A wait counts an application that is left out as one that has not answered.
     if (!has_accepted) {
       list.set_left_out(list.left_out() + 1);
     } else if (list.accepted_ids_size() < kAcceptedIdsMax) {

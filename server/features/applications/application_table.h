@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // application_table.h: the last report of each application that is connected to this member, and
-// the last change of each prefix that they follow.
+// the last change of each prefix that they follow. A report says which revision of its keys the
+// application has accepted or refused.
 //
 // Threads: any.
 
@@ -38,14 +39,14 @@ absl::Status CheckPrefixes(const store::Access& access,
                            const datum::applications::ReportRequest& report);
 
 void HideRestartNames(datum::applications::ReportRequest* report);
-// A reason may quote any value that its application reads. So a caller who may not read all of
-// those gets no texts, and only the prefixes that concern the request.
+// A refusal may quote any value that its application reads. So a caller who may not read all these
+// values gets no texts, and only the prefixes that concern the request.
 void HideUnreadable(const datum::applications::ListRequest& request, const store::Access& access,
                     datum::applications::Application* application);
 
 class ApplicationTable {
  public:
-  // By what the application uses: current, lagging, needs_restart, refusing or unknown.
+  // The number of applications in each state: current, lagging, needs_restart, refusing, unknown.
   using Counts = std::map<std::string, int64_t>;
   // Brings the last change of a prefix up to date. Returns false if it cannot.
   using LookUp = std::function<bool(const std::string& prefix, LastChange* known)>;
@@ -54,28 +55,29 @@ class ApplicationTable {
     datum::applications::Application application;
     store::Caller caller;
     base::TimePoint heard_at;
-    // The revision of the store at its first report.
+    // The revision of the store at the application's first report.
     int64_t joined_at = 0;
   };
+  // The call on which an application sends its reports.
   using Owner = std::shared_ptr<rpc::Stream>;
 
   // Requires: all entries of an owner have the same prefixes.
   void Set(const Owner& owner, Entry entry);
-  // The last report of the owner then names this rollout, until its next one.
+  // Sets the rollout in the owner's last report. The owner's next report overwrites it.
   void NoteTrial(const Owner& owner, int64_t rollout);
-  // `revision` is that of the store.
+  // `revision` is the store's current revision.
   void Remove(const Owner& owner, int64_t revision = 0);
   std::vector<std::pair<Owner, std::shared_ptr<const Entry>>> All() const;
-  // Notes the deletes, because a compaction will drop them. `revision` is that of the store.
+  // Notes the deletes, because a compaction will drop them. `revision` is the store's revision.
   void OnCommit(std::span<const store::WriteOperation> batch, int64_t revision);
   void OnInstalled(int64_t revision);
 
-  // Leaves out those who are silent, or have lost the right to read their keys.
+  // Leaves out applications that are silent, or have lost the right to read their keys.
   datum::applications::MemberApplications List(const datum::applications::ListRequest& request,
                                                const store::AuthView& rights,
                                                const store::PolicyState& policy,
                                                base::TimePoint now) const;
-  // Leaves out those who are silent. It asks once for each prefix.
+  // Leaves out silent applications. Calls `look_up` once for each prefix.
   Counts Count(const LookUp& look_up, const store::PolicyState& policy, base::TimePoint now);
 
  private:
@@ -88,7 +90,7 @@ class ApplicationTable {
     std::set<const std::shared_ptr<const Entry>*> entries;
     LastChange looked_up;
     int64_t deleted_at = 0;
-    // The revision of the last snapshot. Only a look-up finds the deletes that it has skipped.
+    // The revision of the last installed snapshot. OnCommit has missed the deletes that it skips.
     int64_t skipped_to = 0;
   };
 
@@ -101,13 +103,13 @@ class ApplicationTable {
   std::vector<std::shared_ptr<const Entry>> Find(
       const datum::applications::ListRequest& request) const;
 
-  // All deletes up to here are noted or skipped.
+  // OnCommit has seen each delete up to this revision, unless a snapshot has skipped it.
   std::atomic<int64_t> revision_ = 0;
   mutable std::mutex mutex_;
   // Entries never change, so a listing copies only pointers while event loops wait for the lock.
   std::map<Owner, std::shared_ptr<const Entry>> entries_;
   std::map<std::string, Followed, std::less<>> by_prefix_;
-  // The newest is the last.
+  // The last reports of applications whose call has ended. The newest is the last.
   std::deque<Departure> departed_;
   size_t departed_bytes_ = 0;
 };

@@ -23,13 +23,13 @@ using datum::applications::ListResponse;
 using datum::applications::MemberApplications;
 using datum::applications::ReportRequest;
 
-// The two copies of an entry with its longest texts, and its nodes in the table.
+// The memory for two copies of an entry with the longest texts, and for its nodes in the table.
 constexpr size_t kApplicationBytes = 7 << 10;
 constexpr size_t kFollowedPrefixBytes = 256;
 constexpr int kLabelsMax = 32;
 constexpr base::Duration kCountPause = std::chrono::seconds(2);
 constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
-// An application leaves a silent member after 5 s.
+// How long listings name a removed member. Its applications need 5 s to move to another member.
 constexpr base::Duration kRemovedTime = std::chrono::seconds(7) + kCountPause;
 
 // The reports of one application.
@@ -123,7 +123,7 @@ class ReportCall final : public rpc::StreamHandler {
     return absl::OkStatus();
   }
 
-  // Like a watch, the call outlasts its token, but not its user's right.
+  // Like a watch, the call goes on when its token expires, but ends when its user loses the right.
   absl::Status CheckRights() {
     const std::shared_ptr<const store::AuthView> rights = state_->auth();
     if (!rights->enabled) return absl::OkStatus();
@@ -223,7 +223,7 @@ std::vector<uint64_t> ApplicationsReport::JustRemoved() const {
 
 void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,
                                const rpc::UnaryDone& done) {
-  // The right to an empty range must not show who follows its first key.
+  // Treat an empty range as one key, so that the caller needs the right to read that key.
   if (request.range_end() <= request.key() && request.range_end() != std::string(1, '\0')) {
     request.clear_range_end();
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// applications_report.h: the service Applications. It takes the reports of this member's clients,
-// and lists those of all members.
+// applications_report.h: the service Applications. It takes the reports in which this member's
+// clients accept or refuse a revision, and lists the reports from all members.
 //
 // Threads: reports on the event loops; listings as in Survey.
 // Errors:  those of a serializable Range of the keys, and those of Survey.
@@ -32,7 +32,7 @@ inline constexpr Method kReportMethod = {
     .routes = {"/datum/v1/applications/report"},
     .right = MethodRight::kUser,
     .keys = kKeysBy<datum::applications::ReportRequest, KeysOfReport>,
-    // Like a watch, it must not use up the requests of its application.
+    // Like a watch, reports must not count against the application's limit of requests.
     .rate_limit = RateLimit::kNever,
     .audited_fields = "name prefixes accepted_revision refused_revision",
     .audited_by_default = false,
@@ -52,19 +52,20 @@ class ApplicationsReport {
   ApplicationsReport(const Survey::Parts& parts, const Gate* gate, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
-  // Open calls would delay the stop of the server.
+  // Aborts the Report calls, which would delay the stop of the server.
   void EndReports() const;
   // Counts the applications again, and returns the pause until the next call. It reads the disk.
   base::Duration Recount();
   ApplicationTable::Counts counts() const;
-  // Both on the apply thread.
+  // The apply thread calls these two.
   void OnCommit(std::span<const store::WriteOperation> batch) {
     table_->OnCommit(batch, state_->revision());
   }
   void OnInstalled() { table_->OnInstalled(state_->revision()); }
   Trials& trials() { return trials_; }
 
-  // The two halves of a survey with a ListRequest. Neither hides anything.
+  // For a survey with a ListRequest: ListOwn answers for this member, and Join combines the
+  // answers. Neither checks the caller's rights.
   void ListOwn(const std::string& question, const rpc::UnaryDone& done) const;
   datum::applications::ListResponse Join(const std::vector<Survey::Reply>& replies) const;
 

@@ -16,10 +16,10 @@ namespace {
 
 constexpr int kUntriedProgramsMax = 256;
 
-std::map<std::string_view, int> TriersByProgram(const Audience::Reports& reports) {
+std::map<std::string_view, int> CountCandidatesByProgram(const Audience::Reports& reports) {
   std::map<std::string_view, int> counts;
   for (const Audience::Report* one : reports) {
-    // It cannot try, but it will take the change as its first values.
+    // Such an application cannot try the change, but will take it as its first values.
     const bool has_no_values = one->accepted_revision() == 0 && one->refused_revision() != 0;
     counts[ProgramOf(one->name())] += one->tries() || has_no_values ? 1 : 0;
   }
@@ -54,7 +54,7 @@ Audience::Spans Audience::KeysOf(const Report& report) const {
   return spans;
 }
 
-bool Audience::TakeOut(const Report& report, std::set<size_t>* untried) const {
+bool Audience::RemoveKeysReadBy(const Report& report, std::set<size_t>* untried) const {
   const size_t before = untried->size();
   if (before == 0) return false;
   for (const auto& [first, end] : KeysOf(report))
@@ -65,20 +65,20 @@ bool Audience::TakeOut(const Report& report, std::set<size_t>* untried) const {
 std::set<size_t> Audience::UntriedKeys(const Reports& canaries) const {
   std::set<size_t> untried;
   for (size_t i = 0; i < keys_.size(); ++i) untried.insert(untried.end(), i);
-  for (const Report* canary : canaries) TakeOut(*canary, &untried);
+  for (const Report* canary : canaries) RemoveKeysReadBy(*canary, &untried);
   return untried;
 }
 
 Audience::Untried Audience::FindUntried(const Untried& earlier, const Reports& all,
                                         const Reports& canaries) const {
   Untried untried;
-  auto known = TriersByProgram(canaries);
+  auto known = CountCandidatesByProgram(canaries);
   const auto add = [&](std::string_view program) {
     if (untried.programs_size() < kUntriedProgramsMax && known.emplace(program, 0).second)
       untried.add_programs(std::string(program));
   };
   std::ranges::for_each(earlier.programs(), add);
-  for (const auto& [program, count] : TriersByProgram(all)) {
+  for (const auto& [program, count] : CountCandidatesByProgram(all)) {
     if (count > 1) add(program);
   }
   std::set<size_t> unread = UntriedKeys(all);
@@ -100,25 +100,25 @@ std::string Audience::LackOf(const Untried& untried) const {
 }
 
 Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
-  // Those in trouble would fail or hold up a good change. A returning canary keeps its place, so
-  // that a retry of a bad value reaches no other instance.
+  // Applications in trouble would fail or delay a good change, so they come last. A former canary
+  // keeps its rank, so that a retry of a bad value reaches no other instance.
   const auto has_trouble = [](const Report* one) {
     return one->refused_revision() != 0 || !one->needs_restart().empty();
   };
-  // FindUntried does not ask for a program with one instance.
-  const auto sizes = TriersByProgram(others);
+  // Programs with one instance come later, because FindUntried requires no canary of them.
+  const auto sizes = CountCandidatesByProgram(others);
   std::ranges::sort(others, {}, [&](const Report* one) {
     return std::tuple(has_trouble(one), sizes.at(ProgramOf(one->name())) < 2, one->id());
   });
-  auto chosen = TriersByProgram(canaries);
+  auto chosen = CountCandidatesByProgram(canaries);
   std::set<size_t> untried = UntriedKeys(canaries);
   std::map<const Report*, std::tuple<bool, bool, double>> ranks;
   auto totals = chosen;
   for (const Report* one : others) ++totals[ProgramOf(one->name())];
   for (const Report* one : others) {
-    // By share, so that a stage does not take all instances of a small program.
+    // Rank by the share of its program, so that a stage does not take all of a small program.
     const std::string_view program = ProgramOf(one->name());
-    ranks[one] = {!TakeOut(*one, &untried), has_trouble(one),
+    ranks[one] = {!RemoveKeysReadBy(*one, &untried), has_trouble(one),
                   static_cast<double>(chosen[program]++) / totals[program]};
   }
   std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
@@ -127,7 +127,7 @@ Audience::Reports Audience::Order(Reports others, const Reports& canaries) const
 
 const Audience::Report* FindStarting(const Audience::Reports& all,
                                      const Audience::Reports& canaries) {
-  const auto tried = TriersByProgram(canaries);
+  const auto tried = CountCandidatesByProgram(canaries);
   const auto found = std::ranges::find_if(all, [&](const Audience::Report* one) {
     return !one->tries() && one->accepted_revision() == 0 && one->refused_revision() == 0 &&
            !tried.contains(ProgramOf(one->name()));
@@ -137,7 +137,7 @@ const Audience::Report* FindStarting(const Audience::Reports& all,
 
 Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
                                           const Audience::Reports& canaries) {
-  // Hashes, because thousands of applications may each read hundreds of keys.
+  // The sets hold hashes, because thousands of applications may each read hundreds of keys.
   std::map<uint64_t, std::set<size_t>> reads_by_process;
   const auto add = [&](const Audience::Report* one) {
     const size_t reads =

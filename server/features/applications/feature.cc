@@ -7,8 +7,8 @@
 
 #include "base/worker.h"
 #include "server/features/applications/applications_report.h"
-#include "server/features/applications/conductor.h"
 #include "server/features/applications/rollout_reads.h"
+#include "server/features/applications/rollout_runner.h"
 
 namespace server {
 namespace {
@@ -23,9 +23,9 @@ class ApplicationsFeature final : public Feature {
                       const FeatureLinks& links)
       : reads_(&calls->gate, &member->state, &calls->answer_memory, reads),
         applications_(member->SurveyParts(), &calls->gate, &calls->registry),
-        conductor_(member->SurveyParts(), &calls->gate, &applications_, links.check_rollout,
-                   std::bind_front(&ClientCalls::AuditApply, calls)),
-        rollouts_(member->SurveyParts(), &calls->gate, &reads_, &conductor_, &calls->registry) {
+        runner_(member->SurveyParts(), &calls->gate, &applications_, links.check_rollout,
+                std::bind_front(&ClientCalls::AuditApply, calls)),
+        rollouts_(member->SurveyParts(), &calls->gate, &reads_, &runner_, &calls->registry) {
     const auto on_commit = [this](std::span<const store::WriteOperation> batch) {
       applications_.OnCommit(batch);
       if (std::ranges::any_of(batch, IsPolicyRecord)) Wake();
@@ -40,12 +40,12 @@ class ApplicationsFeature final : public Feature {
   void Start() override {
     counter_.Repeat("reports", [this] { return applications_.Recount(); });
     applications_.trials().Start();
-    conductor_.Start();
+    runner_.Start();
   }
 
   void BeginStop() override {
     counter_.Stop();
-    conductor_.Stop();
+    runner_.Stop();
     applications_.trials().Stop();
     applications_.EndReports();
     for (Survey* survey : Surveys()) survey->BeginStop();
@@ -63,16 +63,16 @@ class ApplicationsFeature final : public Feature {
  private:
   void Wake() {
     applications_.trials().Wake();
-    conductor_.Wake();
+    runner_.Wake();
   }
 
   std::array<Survey*, 3> Surveys() {
-    return {&applications_.survey(), &conductor_.survey(), &rollouts_.survey()};
+    return {&applications_.survey(), &runner_.survey(), &rollouts_.survey()};
   }
 
   const ViewReads reads_;
   ApplicationsReport applications_;
-  Conductor conductor_;
+  RolloutRunner runner_;
   RolloutReads rollouts_;
   base::Worker counter_;
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// feature.h: the reports of applications, and the rollouts and waits that depend on them
-// (docs/design/rollouts.md).
+// feature.h: the feature that keeps the reports of applications. With them it rolls changes out in
+// stages, and waits until a write is accepted (docs/design/rollouts.md).
 
 #pragma once
 

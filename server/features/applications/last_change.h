@@ -19,7 +19,7 @@ struct LastChange {
   int64_t revision = 0;
   // The revision of the state at the last update.
   int64_t seen_at = 0;
-  // Only their number tells of a compacted delete that the member has skipped with a snapshot.
+  // The number of keys. A drop reveals a delete that a snapshot has skipped and a compaction hides.
   int64_t keys = 0;
 };
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// rollout_driver.h: decides the next step of one rollout from what the members list
-// (docs/design/rollouts.md). It is a state machine without threads, clock, disk or network. All
-// that must outlast it is in the record, so a new leader begins with a new driver.
+// rollout_driver.h: decides the next step of one rollout from the applications that the members
+// list. Each stage chooses canaries, which try the change, and passes when they have been healthy
+// for the bake time (docs/design/rollouts.md). The driver has no threads, clock, disk or network.
+// All lasting state is in the proposal's record, so a new leader begins with a new driver.
 //
 // Threads: one.
 
@@ -27,46 +28,46 @@ class RolloutDriver {
  public:
   using Step = datum::policy::RolloutStep;
 
-  // Nobody has seen what happened in the rest of a longer gap, so it does not count.
+  // A gap between two listings counts at most this long, because nobody has watched the canaries.
   static constexpr base::Duration kGapMax = std::chrono::seconds(1);
 
   explicit RolloutDriver(std::vector<std::string> keys) : audience_(std::move(keys)) {}
 
-  // The cluster had no quorum or another leader, so applications may be on the move.
+  // Call this after an election or a lost quorum, when applications may be changing members.
   void NoteFault() { fault_at_ = now_; }
+  // Returns the step to publish, if any. A later call repeats a step that was lost.
   // Requires: a quorum has confirmed the leader for this listing, `elapsed` after the last one.
-  // A step that is lost comes again.
-  std::optional<Step> Look(const store::ProposalRecord& record, const store::Canaries& taken,
-                           const datum::applications::ListResponse& listing,
-                           base::Duration elapsed);
+  std::optional<Step> Decide(const store::ProposalRecord& record, const store::Canaries& taken,
+                             const datum::applications::ListResponse& listing,
+                             base::Duration elapsed);
   const datum::policy::Progress& progress() const { return progress_; }
 
  private:
-  // One listing, sorted out.
-  struct Scene;
-  struct Signs {
+  // What one listing says about this rollout.
+  struct Observation;
+  struct Liveness {
     base::Duration listed_at;
     // When `tried_ms` has last changed.
     base::Duration heard_at;
     int64_t tried_ms = 0;
   };
 
-  void SortOut(const datum::applications::ListResponse& listing, Scene* scene);
-  // Each of these three may give `step` a move.
-  void CallRoll(Scene* scene, Step* step);
-  // Both return why the rollout waits.
-  std::string Choose(const Scene& scene, const store::Canaries& taken, Step* step) const;
-  std::string Bake(const Scene& scene, base::Duration elapsed, Step* step);
+  void ReadListing(const datum::applications::ListResponse& listing, Observation* seen);
+  // Each of the next three may set the move of `step`.
+  void CheckCanaries(Observation* seen, Step* step);
+  // Both return why the rollout waits, or "".
+  std::string Choose(const Observation& seen, const store::Canaries& taken, Step* step) const;
+  std::string Bake(const Observation& seen, base::Duration elapsed, Step* step);
 
   const Audience audience_;
-  // The driver's times are sums of the gaps that count.
+  // The driver's own clock: the sum of the gaps between listings, each cut to kGapMax.
   base::Duration now_{};
   base::Duration fault_at_ = -common::Verdicts::kTimeToReturn;
   std::optional<std::set<uint64_t>> silent_members_;
-  std::map<uint64_t, Signs> signs_;
+  std::map<uint64_t, Liveness> liveness_;
   int stage_ = -1;
   base::Duration baked_{};
-  // The last look at which the stage has baked, and the first at which it had baked enough.
+  // When the stage has last baked, and when it had first baked long enough.
   base::Duration baked_at_ = base::Duration::min();
   std::optional<base::Duration> done_at_;
   datum::policy::Progress progress_;

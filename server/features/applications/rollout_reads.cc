@@ -26,7 +26,7 @@ absl::Status ReadRollout(const Gate* gate, const store::View& view, const store:
   ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, request.id()));
   const auto seen = policy::AsSeenBy(caller, view, gate->CalendarMs(), *record, plan);
   if (!seen.has_value()) return store::ErrorStatus(store::Error::kProposalNotFound);
-  // After a switch, the other cluster goes on with it.
+  // After a switch to the standby, the other cluster runs the rollout, so this state is stale.
   if (store::IsRolling(*seen)) RETURN_IF_ERROR(gate->CheckInCharge());
   FillHeader(*gate, view.numbers.revision, response->mutable_header());
   *response->mutable_proposal() = *seen;
@@ -73,11 +73,11 @@ absl::Status ReadOutcome(const Gate* gate, const store::View& view, const store:
 }
 
 // Only the leader's answer has a progress.
-void TellProgress(const Conductor* conductor, const std::string& question,
+void TellProgress(const RolloutRunner* runner, const std::string& question,
                   const rpc::UnaryDone& done) {
   const absl::StatusOr<ShowRequest> request = rpc::Decode<ShowRequest>(question);
   ProgressResponse response;
-  if (auto progress = request.ok() ? conductor->ProgressOf(request->id()) : std::nullopt)
+  if (auto progress = request.ok() ? runner->ProgressOf(request->id()) : std::nullopt)
     *response.mutable_progress() = *std::move(progress);
   rpc::Reply(done, request.status(), response);
 }
@@ -85,9 +85,9 @@ void TellProgress(const Conductor* conductor, const std::string& question,
 }  // namespace
 
 RolloutReads::RolloutReads(const Survey::Parts& parts, const Gate* gate, const ViewReads* reads,
-                           const Conductor* conductor, MethodRegistry* registry)
+                           const RolloutRunner* runner, MethodRegistry* registry)
     : survey_(parts, "progress", "/datum.Peer/RolloutReport",
-              std::bind_front(TellProgress, conductor)) {
+              std::bind_front(TellProgress, runner)) {
   const auto any = [](auto*) { return absl::OkStatus(); };
   registry->AddUnary(kOutcomeMethod, reads->Handler<OutcomeRequest, OutcomeResponse>(
                                          any, std::bind_front(ReadOutcome, gate)));

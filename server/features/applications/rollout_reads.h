@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// rollout_reads.h: the methods Progress and Outcome of the service Rollouts.
+// rollout_reads.h: the methods Progress (the state of a rollout) and Outcome (whether the
+// applications have accepted a write) of the service Rollouts.
 //
 // Threads: any. Errors: those of ViewReads and of Survey.
 
 #pragma once
 
 #include "server/api/view_reads.h"
-#include "server/features/applications/conductor.h"
+#include "server/features/applications/rollout_runner.h"
 #include "server/methods/method_registry.h"
 
 namespace server {
@@ -37,7 +38,7 @@ class RolloutReads {
  public:
   // Adds the methods to `registry`. All must outlive this object.
   RolloutReads(const Survey::Parts& parts, const Gate* gate, const ViewReads* reads,
-               const Conductor* conductor, MethodRegistry* registry);
+               const RolloutRunner* runner, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 

@@ -53,7 +53,7 @@ void Trials::Start() {
   thread_.Start("trials", [this] {
     while (!wakes_.closed()) {
       wakes_.TakeNow();
-      // The state reports its own damage.
+      // An error needs no handling here, because State reports damage itself.
       const bool has_more = Send().value_or(false);
       wakes_.Wait(gate_.Now() + (has_more ? kBurstPause : kTrialsPause));
     }
@@ -67,8 +67,8 @@ void Trials::Stop() {
 }
 
 absl::StatusOr<bool> Trials::Send() {
-  // An application reports after a linearizable read. So a later view is not older than what it
-  // knows.
+  // An application reports after a linearizable read. So a view that is taken after the reports is
+  // not older than the application's keys.
   const auto entries = table_.All();
   if (entries.empty() && sent_.empty()) return false;
   std::shared_ptr<const store::View> view;
@@ -93,7 +93,7 @@ absl::StatusOr<bool> Trials::Send() {
     const int64_t last = is_new ? report.rollout() : sent_[call] = before.at(call);
     if (is_canary && (is_new || last != canary->second))
       due[canary->second].emplace_back(call, &report);
-    // Also before the next trial, which does not say whether the last one was written.
+    // End the last trial also before a new one, which does not say whether the last was written.
     if (last == 0 || (is_canary && last == canary->second)) continue;
     // The values may have frozen the canary before it could report them.
     if (report.rollout() != last) table_.NoteTrial(call, last);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// trials.h: sends each canary of this member the values of its rollout, and tells it of their end.
-// It follows only the applied state, so no application gets values that the log has not given it.
+// trials.h: sends each canary of this member its trial, which is the unwritten values of its
+// rollout, and tells the canary when the trial ends. It follows only the applied state, so no
+// application gets values that the log has not assigned to it.
 //
 // Threads: Wake from any. It has one of its own.
 
@@ -27,11 +28,11 @@ class Trials {
 
   void Start();
   void Stop();
-  // After a change of a rollout.
+  // Call this after a rollout has changed.
   void Wake() { wakes_.Push(0); }
 
  private:
-  // Returns true if it has left some for later.
+  // Returns true if it has left some trials for the next call.
   absl::StatusOr<bool> Send();
 
   const Gate& gate_;

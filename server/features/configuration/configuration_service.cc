@@ -22,7 +22,7 @@ namespace {
 
 namespace config = datum::config;
 
-// A client whose clock is a little ahead means "now".
+// A time this far in the future means "now", because the client's clock may be ahead.
 constexpr int64_t kClockSkewMaxMs = 60'000;
 constexpr size_t kSearchTextBytesMax = 1024;
 
@@ -89,7 +89,7 @@ constexpr Method kSearch = {
 constexpr Method kApply = {
     .path = "/datum.config.Configuration/Apply",
     .routes = {"/datum/v1/apply"},
-    // A stranger's large request is not even decoded.
+    // So the large request of a caller without a login is refused before it is decoded.
     .right = MethodRight::kUser,
     .keys = kKeysBy<config::ApplyRequest, KeysOfApply>,
     .request_bytes_max = config::ApplyRequest::ENCODED_BYTES_MAX,
@@ -146,10 +146,10 @@ absl::Status ConfigurationService::Resolve(config::Moment* moment) const {
 
 void ConfigurationService::Apply(const rpc::Call& call, config::ApplyRequest request,
                                  rpc::UnaryDone done) const {
-  // A member of an older release ignores it too.
+  // Before that format, ignore the wait, as a member of an older release does.
   if (request.has_wait() && gate_->options().format() < store::kFormatOfRollouts)
     request.clear_wait();
-  // The copy of the old values must not stop other writers.
+  // A wait with an undo copies the old values. Drop it if the copy could fill the quota.
   if (request.wait().rollback_on_refusal() && !space_->quota().HasRoomForCopy(store::kUndoBytesMax))
     request.clear_wait();
   const auto command = CommandOf(&request, gate_->options().max_request_bytes);

@@ -24,7 +24,7 @@ absl::StatusOr<etcdserverpb::InternalRaftRequest> CommandOf(datum::config::Apply
 
 absl::Status CheckWait(const datum::config::Wait& wait);
 
-// The reverse, for the Txn of a command without leases.
+// The reverse of CommandOf, for a Txn without leases.
 datum::config::ApplyRequest RequestOfPlan(etcdserverpb::TxnRequest plan);
 
 inline bool ChangesKey(const datum::config::Edit& edit) {

@@ -15,22 +15,22 @@ namespace server {
 namespace {
 
 constexpr base::Duration kIdlePause = std::chrono::milliseconds(25);
-constexpr base::Duration kProposalPause = std::chrono::milliseconds(1);
+constexpr base::Duration kPendingPause = std::chrono::milliseconds(1);
 constexpr base::Duration kRetryPause = std::chrono::seconds(5);
 constexpr base::Duration kRecountPause = std::chrono::milliseconds(500);
-// A pass reads all retained records. Rests keep that to a small share of a core.
+// A pass reads all retained records. A rest of ten times its length keeps the CPU load low.
 constexpr int kRestPerWork = 10;
 constexpr int64_t kAgeCheckSecondsMax = 60;
 
 }  // namespace
 
 base::Duration RetentionKeeper::Step() {
-  if (*proposal_ == Proposal::kPending) return kProposalPause;
+  if (*publish_state_ == PublishState::kPending) return kPendingPause;
   const raft::NodeStatus status = gate_->replica().status();
   // A pass must see all steps of earlier leaders. Otherwise it could copy what they have dropped.
   const bool leads = status.leader == status.self && state_->applied_term() == status.term &&
                      gate_->CheckInCharge().ok();
-  const bool has_failed = proposal_->exchange(Proposal::kNone) == Proposal::kFailed;
+  const bool has_failed = publish_state_->exchange(PublishState::kNone) == PublishState::kFailed;
   if (!leads || has_failed || term_ != status.term) pass_.reset();
   if (!leads || has_failed || status.state_lost) return kIdlePause;
   const absl::Status advanced =
@@ -58,7 +58,7 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
     const bool may_drop = view->numbers.compact_revision != passed_compaction_ || now >= ages_due_;
     const bool is_due =
         state.finished_edition() != state.edition() ||
-        // Writes may wait for the space of a trim.
+        // After a trim, a pass begins at once, because writes may wait for the space.
         (!state.rules().empty() && view->trims().edition() != passed_trims_) ||
         (!state.rules().empty() && now >= rested_at_ && (may_drop || NeedsRecount(*view, now)));
     if (!is_due) return absl::OkStatus();
@@ -73,23 +73,23 @@ absl::Status RetentionKeeper::Advance(const std::shared_ptr<const store::View>& 
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(std::optional<datum::retention::Step> step, pass_->Next());
-  return step.has_value() ? Propose(*std::move(step)) : absl::OkStatus();
+  return step.has_value() ? PublishStep(*std::move(step)) : absl::OkStatus();
 }
 
-absl::Status RetentionKeeper::Propose(datum::retention::Step step) {
+absl::Status RetentionKeeper::PublishStep(datum::retention::Step step) {
   if (!step.adds().empty() && (state_->no_space() || step.ByteSizeLong() > quota_->SpareBytes())) {
     return absl::ResourceExhaustedError("there is no space to copy the history of a new rule");
   }
   etcdserverpb::InternalRaftRequest command;
   command.set_in_term(term_.value());
   *command.mutable_retention()->mutable_step() = std::move(step);
-  *proposal_ = Proposal::kPending;
+  *publish_state_ = PublishState::kPending;
   gate_->replica().Publish(
       command.SerializeAsString(), gate_->Now() + gate_->options().request_timeout,
-      [proposal = proposal_](const raft::PublishOutcome& outcome) {
+      [publish_state = publish_state_](const raft::PublishOutcome& outcome) {
         const bool is_applied =
             outcome.kind == raft::PublishOutcome::Kind::kApplied && outcome.result.status.ok();
-        *proposal = is_applied ? Proposal::kNone : Proposal::kFailed;
+        *publish_state = is_applied ? PublishState::kNone : PublishState::kFailed;
       });
   return absl::OkStatus();
 }

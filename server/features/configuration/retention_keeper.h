@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// retention_keeper.h: on the leader, runs passes over the retained history, and proposes their
-// steps one after another (store/history/retention_pass.h).
+// retention_keeper.h: on the leader, runs passes that copy and drop the old versions that retention
+// rules keep, and publishes their steps one after another (store/history/retention_pass.h).
 //
 // A pass is due after a change of the rules, after a compaction or trim, as versions grow old, and
 // when a limit of bytes needs a new count.
@@ -35,11 +35,11 @@ class RetentionKeeper {
   base::Duration Step();
 
  private:
-  enum class Proposal { kNone, kPending, kFailed };
+  enum class PublishState { kNone, kPending, kFailed };
 
   // Goes on with the pass, or begins one if that is due.
   absl::Status Advance(const std::shared_ptr<const store::View>& view, raft::Term term);
-  absl::Status Propose(datum::retention::Step step);
+  absl::Status PublishStep(datum::retention::Step step);
   // True if limits of bytes, or the history that they count, have changed since the last call.
   bool NeedsRecount(const store::View& view, base::TimePoint now);
   void Finish();
@@ -47,9 +47,9 @@ class RetentionKeeper {
   const Gate* const gate_;
   const State* const state_;
   const Quota* const quota_;
-  // Shared with the callback of the proposal, which may outlive this object.
-  const std::shared_ptr<std::atomic<Proposal>> proposal_ =
-      std::make_shared<std::atomic<Proposal>>(Proposal::kNone);
+  // Shared with the callback of the publish, which may outlive this object.
+  const std::shared_ptr<std::atomic<PublishState>> publish_state_ =
+      std::make_shared<std::atomic<PublishState>>(PublishState::kNone);
   std::optional<store::RetentionPass> pass_;
   raft::Term term_;
   base::TimePoint began_;

@@ -32,14 +32,14 @@ class RetentionService {
       : gate_(gate), state_(state), quota_(quota), long_reads_(std::move(long_reads)) {}
 
   void Register(MethodRegistry* registry);
-  // Answers the calls whose change is finished or whose deadline is near. All, if the server stops.
+  // Answers the calls whose change is finished or whose deadline is near, and all calls at a stop.
   void EndWaits();
 
  private:
   struct Awaited {
     bool IsFinished(const store::RetentionState& state) const;
 
-    // 0: the newest.
+    // The edition of the rules that a pass must finish. 0: the newest.
     int64_t edition = 0;
     // A purge or a removal does not wait for the copies of new rules.
     bool only_drops = false;
@@ -51,7 +51,7 @@ class RetentionService {
   };
 
   void Change(const rpc::Call& call, datum::retention::Command command, rpc::UnaryDone done);
-  // Refuses a rule whose copy would take the room of the clients.
+  // Refuses a rule whose copy of the history would take quota that clients need.
   absl::Status CheckRoom(const datum::config::RetentionRule& rule) const;
   void Publish(const rpc::Call& call, datum::retention::Command command, rpc::UnaryDone done);
   void Answer(const Awaited& change, const rpc::UnaryDone& done) const;

@@ -26,7 +26,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Members read each other's clocks once a second. So their writes have both times for a while.
+// Members read each other's clocks once a second. So for a while after a step, some writes still
+// have the old time.
 constexpr base::Duration kSettleTime = milliseconds(2500);
 constexpr int64_t kSampleMsMin = 500;
 // A restart of all members loses up to this much elapsed time.
@@ -69,7 +70,7 @@ void TimeKeeper::Step() {
     last_ = before_step_ = std::nullopt;
     return;
   }
-  // An old state must not get the present time.
+  // A member that lags must not pair the present time with an old revision.
   if (status.leader == raft::kNobody || view->numbers.applied.term != status.term ||
       (!now.leads && view->numbers.applied.index < status.commit_index))
     return;
@@ -99,7 +100,7 @@ TimeKeeper::Reading TimeKeeper::Load(const Reading& now) const {
   return is_whole && saved.revision <= now.revision && saved.index <= now.index ? saved : now;
 }
 
-// An older reading is also true, so the file needs no sync.
+// A crash can only leave an older reading, which is still true. So the file needs no sync.
 void TimeKeeper::SaveIfDue(const Reading& now) {
   if (now.index == saved_.index && now.at < saved_.at + milliseconds(1000)) return;
   saved_ = now;
@@ -120,7 +121,8 @@ void TimeKeeper::AddStepIfSettled(const store::ClockRecord& clock, const Reading
     stepped_at_ = now.at;
   }
   if (!before_step_) return;
-  // A leader that has started with the wrong clock has seen no step. Any other leader goes first.
+  // A follower reports the step too, because a leader that has started with the wrong clock has
+  // seen none. The follower waits longer, so that a leader that has seen the step goes first.
   const int waits = !now.leads ? 2 : now.index != before_step_->index ? 1 : 0;
   if (now.at < stepped_at_ + waits * kSettleTime) return;
   const Reading before = *std::exchange(before_step_, std::nullopt);

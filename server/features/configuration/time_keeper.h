@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// time_keeper.h: tells the log when the calendar was set, and how much time has
-// really passed (docs/design/clocks.md).
+// time_keeper.h: records in the log when the cluster's calendar clock has jumped (a "step"), and
+// how much time has really passed (a "sample"). So ages and lookups by time survive a wrong clock
+// (docs/design/clocks.md).
 //
 // Threads: one.
 
@@ -48,7 +49,7 @@ class TimeKeeper {
   const State* const state_;
   const std::string path_;
   Reading saved_;
-  // Also from before an election.
+  // The previous reading. An election does not reset it.
   std::optional<Reading> last_;
   // The last reading before a step that the log does not have yet.
   std::optional<Reading> before_step_;

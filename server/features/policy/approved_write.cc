@@ -19,7 +19,7 @@ absl::StatusOr<std::optional<etcdserverpb::InternalRaftRequest>> ApprovedWrite(
   if (!CheckMayTake(store::ReviewPart::kApprove, write.txn(), *view.policy->policies, approver)
            .ok())
     return std::nullopt;
-  // The values of a proposal count already, but their write may add a retained copy.
+  // A proposal's values count against the quota already, but their write may add a retained copy.
   const uint64_t freed = static_cast<uint64_t>(record->plan_bytes()) - write.txn().ByteSizeLong();
   RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
   ASSIGN_OR_RETURN(const uint64_t cost, store::WriteCost(write, record->proposal().author(), view));

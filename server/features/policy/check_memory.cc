@@ -15,11 +15,11 @@ size_t TreeBytesOf(std::string_view text) {
   size_t nodes = 0;
   char last = ' ';
   for (const char c : text) {
-    // Each node needs a sign before it.
+    // Each node of the parsed tree follows one of these characters.
     if (c == '\n' || c == '\r' || c == ',' || c == '[' || c == '{' || c == '.' ||
         (c == ' ' && last == '-'))
       ++nodes;
-    // An alias of YAML can stand for all before it.
+    // A YAML alias can repeat all nodes before it.
     if (last == '*' && (absl::ascii_isalnum(c) || c == '_'))
       nodes = std::min(2 * nodes, values::kTreeNodesMax);
     last = c;
@@ -28,7 +28,8 @@ size_t TreeBytesOf(std::string_view text) {
 }
 
 size_t CheckMemory::Take(size_t bytes) {
-  // The number of threads bounds the small ones, and the largest leaves room for usual ones.
+  // Small checks are not counted, because the number of threads bounds them. A large check claims
+  // at most three quarters, so that usual checks still fit.
   if (bytes <= bytes_max_ / 32) return 0;
   bytes = std::min(bytes, bytes_max_ / 4 * 3);
   std::unique_lock lock(mutex_);

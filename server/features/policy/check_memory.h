@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// check_memory.h: the share of --memory-bytes for checks. Large ones wait until they fit.
+// check_memory.h: the share of --memory-bytes for checks of values. A large check waits for room.
 //
 // Threads: any, but no event loop. A thread holds one room at a time.
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// check_queue.h: runs checks off the event loops, and bounds the requests that wait for them.
-// The checks of one lane run in turn, so slow ones hold one thread, and delay no other lane.
+// check_queue.h: runs checks of values off the event loops, and bounds the requests that wait for
+// them. A lane is a named queue, such as that of one policy. The checks of a lane run in turn, so
+// slow checks hold one thread, and delay no other lane.
 //
 // Threads: any.
 
@@ -22,16 +23,16 @@ namespace server::policy {
 class CheckQueue {
  public:
   static constexpr size_t kBytesMax = 16 << 20;
-  // What each job counts besides its request.
+  // The memory that is counted for each job besides its request.
   static constexpr size_t kJobBytes = 2048;
 
   // `gate` must outlive this, and this must outlive its jobs.
   CheckQueue(const Gate* gate, Threads threads) : gate_(gate), threads_(std::move(threads)) {}
 
-  // `bytes` is the size of what `go_on` keeps. It gets an error if the queue is full, or the call's
-  // time is over. `call` must be valid until then.
+  // `bytes` is the size of what `go_on` keeps. `go_on` gets an error if the queue is full, or the
+  // call's time is over. `call` must be valid until `go_on` runs.
   void Run(const rpc::Call& call, const std::string& lane, size_t bytes, GoOn go_on);
-  // The same, when this member has applied all that was committed before.
+  // Like Run, but first waits until this member has applied all that was committed before.
   void RunWhenCurrent(const rpc::Call& call, const std::string& lane, size_t bytes, GoOn go_on);
 
  private:

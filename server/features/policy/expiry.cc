@@ -15,7 +15,7 @@ void Expiry::Step() {
   const raft::NodeStatus status = gate_->replica().status();
   if (status.leader != status.self || !gate_->CheckInCharge().ok()) return;
   const int64_t time_ms = gate_->CalendarMs();
-  // Until then, a client may still repeat the call that has closed it.
+  // Keep a closed proposal this long, because a client may repeat the call that has closed it.
   constexpr int64_t kKeptIfFullMs = 10'000;
   const bool is_full = state_->no_space();
   bool is_due = false;
@@ -30,7 +30,7 @@ void Expiry::Step() {
       is_due |= store::IsDue(*wait, time_ms, is_full);
     return absl::OkStatus();
   };
-  // Only a cluster that has the format of this command can have a proposal.
+  // The format needs no check: a cluster with a proposal or a wait also knows this command.
   if (!state_->WithView(look).ok() || !is_due) return;
   etcdserverpb::InternalRaftRequest command;
   command.set_by_server(true);

@@ -13,7 +13,8 @@ NacosTypes::NacosTypes(const store::View* view, const etcdserverpb::TxnRequest& 
   const auto note = [this](std::string_view key, std::string_view value) {
     if (key.ends_with(nacos::kMetaSuffix)) named_[key] = value;
   };
-  // A publish first assumes that its metadata are there already (server/features/nacos/configs.cc).
+  // Nacos's first try at a write only compares the metadata, and does not put them
+  // (server/features/nacos/configs.cc).
   using etcdserverpb::Compare;
   for (const Compare& compare : txn.compare()) {
     const bool is_absent = compare.target() == Compare::MOD && compare.mod_revision() == 0;

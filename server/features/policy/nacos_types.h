@@ -23,7 +23,7 @@ class NacosTypes {
   // Both must outlive this.
   NacosTypes(const store::View* view, const etcdserverpb::TxnRequest& txn);
 
-  // kNone for other keys.
+  // Returns kNone for a key that is no Nacos configuration.
   absl::StatusOr<values::Language> Of(std::string_view content_key) const;
 
  private:

@@ -19,7 +19,7 @@ class Policies {
     // Checks the values of writes.
     ViewReads::RunLong writes;
     // Dry runs and scans. They must not hold up writes.
-    ViewReads::RunLong trials;
+    ViewReads::RunLong dry_runs;
   };
 
   // All, and this object, must outlive the calls. From now on, `gate` has its values checked.
@@ -27,9 +27,9 @@ class Policies {
            AnswerMemory* memory, const Runners& run, size_t memory_bytes)
       : reads_(gate, state, memory, run.reads),
         writes_(gate, ThreadsOf(run.writes)),
-        trials_(gate, ThreadsOf(run.trials)),
+        dry_runs_(gate, ThreadsOf(run.dry_runs)),
         checks_(gate, state, quota, &writes_, memory_bytes),
-        policies_(gate, state, &reads_, &writes_, &trials_, &checks_),
+        policies_(gate, state, &reads_, &writes_, &dry_runs_, &checks_),
         proposals_(gate, space, quota, state, &reads_, &checks_),
         expiry_(gate, state) {
     gate->set_value_checks(&checks_);
@@ -46,7 +46,7 @@ class Policies {
  private:
   const ViewReads reads_;
   CheckQueue writes_;
-  CheckQueue trials_;
+  CheckQueue dry_runs_;
   WriteChecks checks_;
   const PolicyService policies_;
   const ProposalService proposals_;

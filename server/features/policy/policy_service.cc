@@ -23,7 +23,7 @@ namespace api = datum::policy;
 
 constexpr size_t kViolationsMax = 100;
 constexpr size_t kPolicyBytesMax = 2 * values::Schema::kTextBytesMax;
-// Other scans wait for a page.
+// A page is short, because other scans wait for it.
 constexpr base::Duration kScanPageTime = std::chrono::milliseconds(100);
 
 void KeysOfPolicy(const auto& request, RequestKeys* keys) {
@@ -93,7 +93,7 @@ constexpr Method kCheckSyntax = {
     .audited_by_default = false,
 };
 
-// An older client cannot see these fields, and would drop them without a warning.
+// An older client cannot see roles, stages or Spring's rules, and would drop them unnoticed.
 absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Policy& wanted) {
   for (const store::Policy& old : present.all()) {
     if (old.prefix() != wanted.prefix() || old.match() != wanted.match() ||
@@ -132,7 +132,8 @@ void PolicyService::Set(const rpc::Call& call, api::SetRequest request,
   etcdserverpb::InternalRaftRequest command;
   command.mutable_policy()->mutable_set()->Swap(request.mutable_policy());
   const auto vet = [this](const store::Policy& policy) -> absl::Status {
-    RETURN_IF_ERROR(Judge::ForNew(policy, gate_->options().format(), checks_->memory()).status());
+    RETURN_IF_ERROR(
+        ValueValidator::ForNew(policy, gate_->options().format(), checks_->memory()).status());
     return FromStore(state_->WithView(
         [&](const auto& view) { return CheckLossIsMeant(*view->policy->policies, policy); }));
   };
@@ -163,12 +164,12 @@ void PolicyService::ReadInQueue(const rpc::Call& call, const std::string& lane, 
       return read(*view, caller, response);
     }));
   };
-  trials_->RunWhenCurrent(call, lane, bytes,
-                          [answer, done = std::move(done)](const absl::Status& ready) {
-                            Response response;
-                            const absl::Status status = ready.ok() ? answer(&response) : ready;
-                            rpc::Reply(done, status, response);
-                          });
+  dry_runs_->RunWhenCurrent(call, lane, bytes,
+                            [answer, done = std::move(done)](const absl::Status& ready) {
+                              Response response;
+                              const absl::Status status = ready.ok() ? answer(&response) : ready;
+                              rpc::Reply(done, status, response);
+                            });
 }
 
 void PolicyService::Scan(const rpc::Call& call, const api::ScanRequest& request,
@@ -176,10 +177,11 @@ void PolicyService::Scan(const rpc::Call& call, const api::ScanRequest& request,
   const auto scan = [this, request](const store::View& view, const store::Caller& caller,
                                     api::ScanResponse* response) -> absl::Status {
     RETURN_IF_ERROR(view.auth->CheckAdmin(caller));
-    ASSIGN_OR_RETURN(const auto judge,
-                     Judge::ForNew(request.policy(), gate_->options().format(), checks_->memory()));
+    ASSIGN_OR_RETURN(
+        const auto validator,
+        ValueValidator::ForNew(request.policy(), gate_->options().format(), checks_->memory()));
     const base::TimePoint until = gate_->Now() + kScanPageTime;
-    return ScanKeys(view, *judge, request, [&] { return gate_->Now() >= until; }, response);
+    return ScanKeys(view, *validator, request, [&] { return gate_->Now() >= until; }, response);
   };
   ReadInQueue<api::ScanResponse>(call, "scan", request.ByteSizeLong(), scan, std::move(done));
 }
@@ -216,13 +218,14 @@ void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
 void PolicyService::Syntax(const rpc::Call& call, api::SyntaxRequest request,
                            const rpc::UnaryDone& done) const {
   const auto file = std::make_shared<api::SyntaxRequest>(std::move(request));
-  trials_->Run(call, "syntax", file->ByteSizeLong(), [this, file, done](const absl::Status& ready) {
-    if (!ready.ok()) return done(ready, "");
-    api::SyntaxResponse response;
-    if (auto found = CheckSyntax(file->name(), file->value(), checks_->memory()))
-      response.mutable_violation()->Swap(&*found);
-    rpc::Reply(done, ready, response);
-  });
+  dry_runs_->Run(call, "syntax", file->ByteSizeLong(),
+                 [this, file, done](const absl::Status& ready) {
+                   if (!ready.ok()) return done(ready, "");
+                   api::SyntaxResponse response;
+                   if (auto found = CheckSyntax(file->name(), file->value(), checks_->memory()))
+                     response.mutable_violation()->Swap(&*found);
+                   rpc::Reply(done, ready, response);
+                 });
 }
 
 }  // namespace server::policy

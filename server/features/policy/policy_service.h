@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// policy_service.h: the service datum.policy.Policies.
+// policy_service.h: the service datum.policy.Policies, which sets and lists policies, and checks
+// values against them without a write.
 //
 // Threads: any.
 
@@ -16,12 +17,12 @@ class PolicyService {
  public:
   // All, and this object, must outlive the handlers.
   PolicyService(const Gate* gate, const State* state, const ViewReads* reads, CheckQueue* writes,
-                CheckQueue* trials, WriteChecks* checks)
+                CheckQueue* dry_runs, WriteChecks* checks)
       : gate_(gate),
         state_(state),
         reads_(reads),
         writes_(writes),
-        trials_(trials),
+        dry_runs_(dry_runs),
         checks_(checks) {}
 
   void Register(MethodRegistry* registry) const;
@@ -36,8 +37,8 @@ class PolicyService {
   void Check(const rpc::Call& call, datum::policy::CheckRequest request, rpc::UnaryDone done) const;
   void Syntax(const rpc::Call& call, datum::policy::SyntaxRequest request,
               const rpc::UnaryDone& done) const;
-  // Responds with what `read(view, caller, Response*)` finds in the current state. It runs in the
-  // queue of trials, and keeps `bytes`.
+  // Responds with what `read(view, caller, Response*)` finds in the current state. `read` runs in
+  // the queue of dry runs, where it counts as `bytes`.
   template <typename Response, typename Read>
   void ReadInQueue(const rpc::Call& call, const std::string& lane, size_t bytes, Read read,
                    rpc::UnaryDone done) const;
@@ -46,7 +47,7 @@ class PolicyService {
   const State* const state_;
   const ViewReads* const reads_;
   CheckQueue* const writes_;
-  CheckQueue* const trials_;
+  CheckQueue* const dry_runs_;
   WriteChecks* const checks_;
 };
 

@@ -77,7 +77,7 @@ std::optional<Proposal> AsSeenBy(const store::Caller& caller, const store::View&
     proposal.set_may_promote(may(true));
     return proposal;
   }
-  // If the policy asks for fewer approvals by now, a repeated one writes the plan.
+  // If the policy asks for fewer approvals by now, a repeated approval writes the plan.
   const bool has_enough = proposal.approvers_size() >= proposal.approvals_needed();
   proposal.set_waits_for_me(proposal.may_reject() &&
                             (has_enough || !store::HasApproved(caller, record)));

@@ -22,7 +22,7 @@ namespace server::policy {
 using FindBrokenValue =
     absl::FunctionRef<std::string(int64_t id, const etcdserverpb::TxnRequest& outline)>;
 
-// Nothing if the caller may not see it.
+// Returns the proposal with what the caller may do with it. Nothing if the caller may not see it.
 std::optional<store::Proposal> AsSeenBy(const store::Caller& caller, const store::View& view,
                                         int64_t time_ms, store::ProposalRecord record,
                                         const etcdserverpb::TxnRequest& plan);

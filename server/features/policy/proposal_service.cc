@@ -232,7 +232,7 @@ void ProposalService::Submit(const rpc::Call& call, api::ProposeRequest request,
   propose.set_digest(absl::BytesToHexString(digest.Finish()));
   propose.set_ttl_seconds(request.ttl_seconds() == 0 ? kDefaultTtlSeconds : request.ttl_seconds());
   done = Responder(std::move(done), [plan](const auto& view) { return ConflictIn(view, *plan); });
-  // Under review, a proposal to delete is the way out of a full store.
+  // For keys under review, a proposal to delete them is the only way out of a full store.
   const bool is_full = state_->no_space() || !quota_->HasSpaceAgain();
   if (store::HasPut(command->txn()) || !is_full)
     return space_->Publish(call, *command, std::move(done));

@@ -13,12 +13,12 @@
 
 namespace server::policy {
 
-absl::Status ScanKeys(const store::View& view, const Judge& judge,
+absl::Status ScanKeys(const store::View& view, const ValueValidator& validator,
                       const datum::policy::ScanRequest& request, absl::FunctionRef<bool()> is_late,
                       datum::policy::ScanResponse* response) {
   constexpr size_t kPageBytesMax = 256 << 10;
   const store::Policy& policy = request.policy();
-  ASSIGN_OR_RETURN(const auto schema, judge.SchemaOf(judge.policies().all()[0]));
+  ASSIGN_OR_RETURN(const auto schema, validator.SchemaOf(validator.policies().all()[0]));
   if (schema != nullptr && request.page().empty())
     response->mutable_schema_notes()->Assign(schema->unchecked().begin(),
                                              schema->unchecked().end());
@@ -27,18 +27,18 @@ absl::Status ScanKeys(const store::View& view, const Judge& judge,
   const NacosTypes types(&view, etcdserverpb::TxnRequest::default_instance());
   size_t page_bytes = 0;
   const auto check = [&](std::string_view key, const store::Datum& datum) -> absl::Status {
-    if (judge.policies().Find(key, [](const auto&) { return true; }) == nullptr)
+    if (validator.policies().Find(key, [](const auto&) { return true; }) == nullptr)
       return absl::OkStatus();
-    ASSIGN_OR_RETURN(Verdict verdict, judge.Check(key, datum.value, types, spring));
+    ASSIGN_OR_RETURN(ValidationResult result, validator.Check(key, datum.value, types, spring));
     if (datum.lease != 0 && store::Guards(policy)) {
-      verdict.violation.emplace().set_key(std::string(key));
-      verdict.violation->set_reason("it has a lease, so it cannot be under review");
+      result.violation.emplace().set_key(std::string(key));
+      result.violation->set_reason("it has a lease, so it cannot be under review");
     }
     response->set_covered(response->covered() + 1);
-    response->set_unchecked(response->unchecked() + (verdict.is_unchecked ? 1 : 0));
-    if (!verdict.violation.has_value()) return absl::OkStatus();
-    page_bytes += verdict.violation->ByteSizeLong();
-    *response->add_violations() = *std::move(verdict.violation);
+    response->set_unchecked(response->unchecked() + (result.is_unchecked ? 1 : 0));
+    if (!result.violation.has_value()) return absl::OkStatus();
+    page_bytes += result.violation->ByteSizeLong();
+    *response->add_violations() = *std::move(result.violation);
     return absl::OkStatus();
   };
   absl::Status checked;

@@ -9,13 +9,13 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/policy.pb.h"
-#include "server/features/policy/judge.h"
+#include "server/features/policy/value_validator.h"
 #include "store/kv/view.h"
 
 namespace server::policy {
 
-// `judge` has the policy of the request. The page also ends when `is_late` returns true.
-absl::Status ScanKeys(const store::View& view, const Judge& judge,
+// `validator` has only the request's policy. The page also ends when `is_late` returns true.
+absl::Status ScanKeys(const store::View& view, const ValueValidator& validator,
                       const datum::policy::ScanRequest& request, absl::FunctionRef<bool()> is_late,
                       datum::policy::ScanResponse* response);
 

@@ -51,7 +51,7 @@ absl::StatusOr<SpringStack> SpringFiles::Below(std::string_view key) const {
   const std::string common = stem.substr(0, folder) + "application";
   if (stem != common) RETURN_IF_ERROR(Add(common, key, &stack));
   if (stem.starts_with(common + "-")) stack.profile = stem.substr(common.size() + 1);
-  // A name may have dashes too, so the longest one counts that has a file.
+  // NAME may have dashes too, so take the longest NAME that has a file.
   for (size_t end = stem.size(); end > folder && stack.profile.empty(); --end) {
     if (stem[end] != '-') continue;
     const size_t before = stack.files.size();

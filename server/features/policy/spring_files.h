@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// spring_files.h: finds the files that Spring Boot puts below another one of the same folder.
+// spring_files.h: finds the files of the same folder that a given file overrides in Spring Boot.
 //
 // Threads: one. Errors: those of the view's reads.
 
@@ -19,14 +19,15 @@
 namespace server::policy {
 
 struct SpringStack {
-  // Later ones win.
+  // Later files override earlier ones.
   std::vector<values::SpringFile> files;
   std::string profile;
 };
 
 class SpringFiles {
  public:
-  // All must outlive this. A verdict could tell of a file's content, so `access` must allow it.
+  // All must outlive this. A violation could reveal a file's content, so files that `access` may
+  // not read are left out.
   SpringFiles(const store::View* view, const store::Access* access,
               const etcdserverpb::TxnRequest& txn);
 

@@ -81,7 +81,7 @@ void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& comman
     const absl::StatusOr<int64_t> checked = check(ready);
     if (!absl::IsInvalidArgument(checked.status())) return done(checked);
     // This member may not know yet that the policy, or the type of a Nacos configuration, has
-    // changed. Apply would not see a wrong refusal.
+    // changed. A refusal never reaches apply, so check again in the current state.
     check_when_current();
   });
 }
@@ -89,7 +89,7 @@ void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& comman
 absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
                                               const InternalRaftRequest& command) {
   ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
-  // With 0, apply refuses the command for its own reason, or gives it back.
+  // Edition 0 means unchecked. Apply then refuses the command, or returns it for another check.
   int64_t edition = 0;
   std::vector<Violation> found;
   const auto check = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
@@ -100,16 +100,16 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
                        ApprovedWrite(*view, command.policy().approve().id(), access, *quota_));
       if (!approved.has_value()) return absl::OkStatus();
     }
-    // A stranger learns nothing about a schema, and gets no time for a check.
+    // A caller without the right must neither learn about a schema nor use up time for checks.
     const auto is_denied = [&](const PutRequest& put) {
       return !access.CheckWrite(put.key(), "").ok();
     };
-    const bool is_stranger = command.policy().has_propose()
+    const bool lacks_right = command.policy().has_propose()
                                  ? !CheckMayTake(store::ReviewPart::kPropose, command.txn(),
                                                  *view->policy->policies, access)
                                         .ok()
                                  : AnyNewValue(command, is_denied);
-    if (is_stranger) return absl::OkStatus();
+    if (lacks_right) return absl::OkStatus();
     const store::Access writer(
         *view->auth,
         approved ? store::AuthorOf(*view->policy->FindProposal(command.policy().approve().id()))
@@ -144,7 +144,7 @@ absl::StatusOr<int64_t> WriteChecks::CheckRollout(const store::View& view, int64
 absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
     base::TimePoint deadline, const store::View& view, const store::Access& access,
     const InternalRaftRequest& command, size_t most) {
-  const std::shared_ptr<const Judge> judge = JudgeFor(view);
+  const std::shared_ptr<const ValueValidator> validator = ValidatorFor(view);
   const NacosTypes types(&view, command.txn());
   const SpringFiles spring(&view, &access, command.txn());
   std::vector<Violation> found;
@@ -155,8 +155,9 @@ absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
           "datum: nothing was written, because the check of the values took too long; split the "
           "change");
     }
-    ASSIGN_OR_RETURN(Verdict verdict, judge->Check(put.key(), put.value(), types, spring));
-    if (verdict.violation.has_value()) found.push_back(*std::move(verdict.violation));
+    ASSIGN_OR_RETURN(ValidationResult result,
+                     validator->Check(put.key(), put.value(), types, spring));
+    if (result.violation.has_value()) found.push_back(*std::move(result.violation));
     return absl::OkStatus();
   };
   absl::Status checked;
@@ -168,12 +169,12 @@ absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(
   return found;
 }
 
-std::shared_ptr<const Judge> WriteChecks::JudgeFor(const store::View& view) {
+std::shared_ptr<const ValueValidator> WriteChecks::ValidatorFor(const store::View& view) {
   const std::lock_guard lock(mutex_);
-  if (judge_ == nullptr || &judge_->policies() != view.policy->policies.get()) {
-    judge_ = std::make_shared<Judge>(view.policy->policies, &memory_);
+  if (validator_ == nullptr || &validator_->policies() != view.policy->policies.get()) {
+    validator_ = std::make_shared<ValueValidator>(view.policy->policies, &memory_);
   }
-  return judge_;
+  return validator_;
 }
 
 }  // namespace server::policy

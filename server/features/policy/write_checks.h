@@ -15,7 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/features/policy/check_queue.h"
-#include "server/features/policy/judge.h"
+#include "server/features/policy/value_validator.h"
 #include "server/replica/quota.h"
 #include "server/replica/replica.h"
 #include "server/replica/value_checks.h"
@@ -38,7 +38,8 @@ class WriteChecks final : public ValueChecks {
   absl::StatusOr<std::vector<Violation>> FindViolations(
       base::TimePoint deadline, const store::View& view, const store::Access& access,
       const etcdserverpb::InternalRaftRequest& command, size_t most);
-  // For the write of a rollout. Returns the checked edition. Threads: any but the event loops.
+  // Checks the values before a rollout writes them. Returns the edition of the policies that it has
+  // used. Threads: any but the event loops.
   // Errors: InvalidArgument for a bad value; kNoSpace; those above.
   absl::StatusOr<int64_t> CheckRollout(const store::View& view, int64_t id);
   // Commands under the same policies have the same lane in a queue.
@@ -49,7 +50,7 @@ class WriteChecks final : public ValueChecks {
   // Returns the checked edition, or InvalidArgument.
   absl::StatusOr<int64_t> CheckNow(const rpc::Call& call,
                                    const etcdserverpb::InternalRaftRequest& command);
-  std::shared_ptr<const Judge> JudgeFor(const store::View& view);
+  std::shared_ptr<const ValueValidator> ValidatorFor(const store::View& view);
 
   const Gate* const gate_;
   const State* const state_;
@@ -57,7 +58,7 @@ class WriteChecks final : public ValueChecks {
   CheckQueue* const queue_;
   CheckMemory memory_;
   std::mutex mutex_;
-  std::shared_ptr<const Judge> judge_;  // guarded by mutex_
+  std::shared_ptr<const ValueValidator> validator_;  // guarded by mutex_
 };
 
 }  // namespace server::policy

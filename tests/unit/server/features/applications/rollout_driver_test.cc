@@ -194,8 +194,8 @@ class World {
       member.mutable_applications()->DeleteSubrange(0, member.applications_size() / 2);
     }
     if (is_healthy) healthy_ms_ += std::min<int64_t>(gap_ms_, 1000);
-    const auto step = driver_->Look(Record(), canaries, listing,
-                                    std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)));
+    const auto step = driver_->Decide(Record(), canaries, listing,
+                                      std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)));
     if (!step.has_value()) return;
     steps_.push_back(*step);
     if (!loses || random_.Chance(0.6)) Apply(*step);
@@ -318,9 +318,9 @@ TEST(RolloutDriverTest, AProcessIsInOneRolloutAtATime) {
   report.set_tries(true);
   report.add_prefixes("/p/");
   RolloutDriver driver({"/p/a"});
-  EXPECT_FALSE(driver.Look(record, taken, listing, {}).has_value());
+  EXPECT_FALSE(driver.Decide(record, taken, listing, {}).has_value());
   // The other rollout has chosen after this look.
-  store::TakeStep(driver.Look(record, {}, listing, {}).value(), taken, &record);
+  store::TakeStep(driver.Decide(record, {}, listing, {}).value(), taken, &record);
   EXPECT_TRUE(record.canaries().empty());
 }
 

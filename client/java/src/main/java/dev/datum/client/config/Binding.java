@@ -34,7 +34,7 @@ public final class Binding<T> implements Supplier<T> {
   private T good;
   // The application may have a value of a trial, also after that trial if onChange has failed.
   private volatile boolean hasTrial;
-  // Is told whether the value is that of a trial.
+  // Runs at each get(), and is told whether the value is from a trial.
   private volatile Consumer<Boolean> onGet = isTrial -> {};
 
   Binding(Reader<T> reader, Consumer<T> onChange) {
@@ -67,7 +67,7 @@ public final class Binding<T> implements Supplier<T> {
     onGet = listener;
   }
 
-  /** The end of a trial would have no value to give back. */
+  /** True if the binding has no good value, so it could not return from a trial. */
   boolean cannotTry() {
     return good == null && error != null && !hasTrial;
   }

@@ -50,7 +50,7 @@ final class Cache {
     if (previous != null && accepts.test(previous)) {
       CacheFile.write(options.cacheFile, options.prefix, previous);
       hasReplaced = false;
-      // Another binding may need it.
+      // Keep the refused view too, because another binding may accept only that one.
       CacheFile.write(previousFile, options.prefix, newest);
     }
   }

@@ -30,7 +30,7 @@ public final class Config implements AutoCloseable {
   private final Thread saver;
   private final Thread stopper = new Thread(this::onShutdown, "datum-config-stop");
   private volatile View view;
-  // Without the values of a trial.
+  // The view without the values of a trial.
   private volatile View stored;
   // Held while callbacks run. It guards the changes of `view`, and the fields below.
   private final Object lock = new Object();
@@ -38,10 +38,10 @@ public final class Config implements AutoCloseable {
   private final Trials trials;
   // The view that belongs in the cache file, if it is not there yet.
   private View unsaved;
-  // The names of a trial from which onChange has failed to return.
+  // The keys of an ended trial for which onChange has thrown. It gets them again.
   private List<String> unreturned = List.of();
   private boolean isFromServer;
-  // Takes the newest message that has come between the write of the trial and its revision.
+  // Handles the newest trial message that came while a written trial waited for its revision.
   private Runnable nextTrial;
   private volatile boolean closed;
 
@@ -136,7 +136,7 @@ public final class Config implements AutoCloseable {
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
   @Override
   public void close() {
-    // A shutdown hook would wait for that callback, and the callback for the hook.
+    // If a callback has called System.exit, a shutdown hook must not wait for it: that would hang.
     if (Thread.getAllStackTraces().values().stream().anyMatch(Config::exitsInCallback)) {
       return;
     }
@@ -166,7 +166,7 @@ public final class Config implements AutoCloseable {
     return stored;
   }
 
-  /** That of the view, or before the first view that of the cache file, or 0. */
+  /** The revision of the view, or before the first view that of the cache file, or 0. */
   long knownRevision() {
     try {
       View known = view == null ? cache.newest() : view;
@@ -212,7 +212,7 @@ public final class Config implements AutoCloseable {
     }
   }
 
-  /** Does nothing after the end of the session, because a later one knows better. */
+  /** Ignores a message whose session has ended, because the next one brings the current trial. */
   void takeTrial(Session session, Trial sent) {
     synchronized (lock) {
       if (closed || session.isClosed() || stored == null) {
@@ -253,7 +253,7 @@ public final class Config implements AutoCloseable {
         && (!unreturned.isEmpty() || bindings.stream().anyMatch(Binding::mustReturn))) {
       trials.returnLater(this::repeatReturn);
     }
-    // A callback may have set the flag. It would end the session, and so the report.
+    // Clear an interrupt that a callback has left. It would end the session, and so the reports.
     if (!closed) {
       Thread.interrupted();
     }

@@ -25,7 +25,7 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /** Makes the views of a Config. It uses one member at a time, and takes them in turn. */
 final class Follower implements Runnable {
-  /** Follows a load, or a round without one. */
+  /** Wakes Config.open after a load, or when all endpoints have failed. */
   record News(String text, boolean isRefusal) {}
 
   /** What the follower has learned from its failures since it last fell back. */
@@ -45,7 +45,7 @@ final class Follower implements Runnable {
   private final Queue<News> news;
   private final ByteString prefix;
   private final List<RangeRequest> ranges;
-  // All count from the last watch that has worked on a cluster in charge.
+  // These are reset when a watch works on a cluster in charge, which is no standby and not fenced.
   private final Causes told = new Causes();
   private int failures;
   private Round round = new Round();
@@ -98,7 +98,7 @@ final class Follower implements Runnable {
     }
   }
 
-  /** On a slow link, a page may need more time. */
+  /** The timeout. It grows with the failures, because a page may need longer on a slow link. */
   private Duration patience() {
     return options.timeout.multipliedBy(1 + Math.min(failures / options.endpoints.size(), 5));
   }
@@ -120,7 +120,8 @@ final class Follower implements Runnable {
     }
     News failure = newsOf(endpoint, error);
     if (failure.isRefusal()) {
-      // It counts only after all were asked: a standby or a fenced cluster may have outdated users.
+      // A refused login counts only after all endpoints were asked: a standby or a fenced cluster
+      // may have outdated users.
       round.refusal = failure;
     }
     int members = options.endpoints.size();
@@ -153,26 +154,26 @@ final class Follower implements Runnable {
   private Optional<String> fallBack() throws InterruptedException {
     String standby = round.standby;
     round = new Round();
-    try (Scouts scouts = new Scouts(options, ranges.get(0), patience(), this::reportOnce)) {
-      scouts.start();
+    try (Probers probers = new Probers(options, ranges.get(0), patience(), this::reportOnce)) {
+      probers.start();
       while (standby != null && !config.closed()) {
-        visitStandby(standby, scouts);
-        standby = config.closed() ? null : scouts.awaitStandby();
+        visitStandby(standby, probers);
+        standby = config.closed() ? null : probers.awaitStandby();
       }
-      return Optional.ofNullable(scouts.inCharge());
+      return Optional.ofNullable(probers.inCharge());
     } catch (OutOfMemoryError noThread) {
       config.report(noThread);
       return Optional.empty();
     }
   }
 
-  private void visitStandby(String standby, Scouts scouts) throws InterruptedException {
+  private void visitStandby(String standby, Probers probers) throws InterruptedException {
     reportOnce(standby, new IOException("no cluster in charge answers, so this standby is used"));
     try (Session session = new Session(options, standby, patience())) {
-      scouts.closeWhenFound(session);
+      probers.closeWhenFound(session);
       followStandby(session);
     } catch (IOException | RuntimeException | Error error) {
-      if (scouts.inCharge() == null) {
+      if (probers.inCharge() == null) {
         failures++;
         reportOnce(standby, error);
         news.offer(newsOf(standby, error));
@@ -189,7 +190,7 @@ final class Follower implements Runnable {
         followUntilCompacted(session, revision);
       } else {
         news.offer(new News("the standby is behind the cache file", false));
-        Scouts.rest();
+        Probers.rest();
       }
     }
   }
@@ -258,7 +259,8 @@ final class Follower implements Runnable {
   }
 
   private void load(Session session, long at) {
-    // A start uses the cache file as soon as each member has refused once.
+    // At the start, do not wait for a rate limit until each member has failed once, so that open
+    // can use the cache file.
     if (config.stored() != null || failures >= options.endpoints.size()) {
       session.waitForLimit();
     }

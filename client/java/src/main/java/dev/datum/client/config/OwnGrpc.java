@@ -67,7 +67,7 @@ final class OwnGrpc {
   static final class Call {
     private final ClientCall<byte[], byte[]> call;
 
-    /** The last two may be null. */
+    /** `timeoutNanos` and `executor` may be null. */
     Call(Link link, String method, Long timeoutNanos, Executor executor) {
       CallOptions options = CallOptions.DEFAULT.withExecutor(executor);
       call =

@@ -29,8 +29,8 @@ final class PropertyFiles {
   /** Has values by what is left of their keys, such as ".db.hosts[0]", "[0]" or "". */
   private record Part(JavaType type, Map<String, String> values) {}
 
-  /** A key belongs to the part of this name and type. */
-  private record Place(String name, JavaType type, String rest) {}
+  /** A key, split into the name and type of the part that it belongs to, and the rest. */
+  private record KeySplit(String name, JavaType type, String rest) {}
 
   private final Flaws flaws;
 
@@ -94,9 +94,9 @@ final class PropertyFiles {
     Map<String, Part> parts = new TreeMap<>();
     whole.values.forEach(
         (key, value) -> {
-          Place place = placeOf(key, whole.type, fields);
-          parts.putIfAbsent(place.name, new Part(place.type, new HashMap<>()));
-          parts.get(place.name).values.put(place.rest, value);
+          KeySplit split = splitKey(key, whole.type, fields);
+          parts.putIfAbsent(split.name, new Part(split.type, new HashMap<>()));
+          parts.get(split.name).values.put(split.rest, value);
         });
     Map<String, Object> nested = new TreeMap<>();
     for (String name : parts.keySet()) {
@@ -115,8 +115,8 @@ final class PropertyFiles {
     return items;
   }
 
-  private static Place placeOf(String key, JavaType type, List<Fields.Field> fields) {
-    Place longest = null;
+  private static KeySplit splitKey(String key, JavaType type, List<Fields.Field> fields) {
+    KeySplit longest = null;
     for (Fields.Field field : fields) {
       for (String name : field.names()) {
         if (!key.startsWith(name, 1) || longest != null && longest.name.length() > name.length()) {
@@ -125,7 +125,7 @@ final class PropertyFiles {
         String rest = key.substring(1 + name.length());
         boolean mayGoOn = hasParts(field.type()) || field.type().isJavaLangObject();
         if (rest.isEmpty() || mayGoOn && STEP.matcher(rest).lookingAt()) {
-          longest = new Place(name, field.type(), rest);
+          longest = new KeySplit(name, field.type(), rest);
         }
       }
     }
@@ -135,9 +135,10 @@ final class PropertyFiles {
     JavaType others = type.isContainerType() ? type.getContentType() : TypeFactory.unknownType();
     Matcher step = STEP.matcher(key);
     if (step.lookingAt() && (isList(type) || hasParts(others) || step.end() == key.length())) {
-      return new Place(step.group(key.startsWith(".") ? 1 : 2), others, key.substring(step.end()));
+      return new KeySplit(
+          step.group(key.startsWith(".") ? 1 : 2), others, key.substring(step.end()));
     }
-    return new Place(key.replaceFirst("^\\.", ""), others, "");
+    return new KeySplit(key.replaceFirst("^\\.", ""), others, "");
   }
 
   private static boolean isList(JavaType type) {

@@ -13,16 +13,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
-/** What the application has looked for. A rollout of other keys would learn nothing from it. */
+/** The keys that the application has read. A rollout of other keys would learn nothing from it. */
 final class ReadKeys {
   private static final int KEYS_MAX = Limit.LIST_BYTES_MAX_VALUE / Integer.BYTES;
 
   private final Set<String> names = ConcurrentHashMap.newKeySet();
-  // Those that were read outside the bindings, and so perhaps only at the start.
+  // The names that were read outside the bindings, and so perhaps only at the start.
   private final Set<String> loose = ConcurrentHashMap.newKeySet();
-  // Those of a trial that were read only before it. True if a list shows the change.
+  // The names of the trial that were read only before it. The value is true if a call of View.names
+  // is enough to see the change.
   private final Map<String, Boolean> untried = new ConcurrentHashMap<>();
-  // Those that were got from a binding without a callback, and so perhaps only at the start too.
+  // The names whose value came from a binding without a callback, perhaps also only at the start.
   private final Set<String> got = ConcurrentHashMap.newKeySet();
   private final Set<String> gotOnlyBefore = ConcurrentHashMap.newKeySet();
   private volatile boolean hasAll;
@@ -87,7 +88,7 @@ final class ReadKeys {
           } else if (change.getModRevision() == 0 && hasListedLoosely) {
             untried.put(name.toStringUtf8(), true);
           } else if (loose.size() >= KEYS_MAX) {
-            // The name may have found no room.
+            // `loose` is full, so this name may have been read without being noted.
             untried.put(name.toStringUtf8(), change.getDeleted());
           }
         });

@@ -20,7 +20,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Tells the member which revision the application has accepted or refused. */
 final class Reporter {
-  // A binding may still come and refuse the view. An application without one just reads the views.
+  // No acceptance is reported for this long, or until the first binding, which may refuse the view.
+  // An application without a binding just reads the views.
   private static final long BINDING_WAIT_NANOS = TimeUnit.SECONDS.toNanos(15);
   // The ids of one process differ only in their last 16 bits, so a stage can take them together.
   private static final AtomicLong LAST_ID =
@@ -31,9 +32,10 @@ final class Reporter {
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
   private boolean shutsDown;
-  // The rollout of a trial that waits for a long callback. It is loaded even if it ends meanwhile.
+  // The rollout of a trial that has arrived, and waits for a long callback. Reports name it,
+  // because the application will load the trial even if the rollout ends meanwhile.
   private long arrived;
-  // That of the last call.
+  // Completes when the newest Report call ends.
   private CompletableFuture<Status> end = CompletableFuture.completedFuture(Status.OK);
   private long acceptsFrom = System.nanoTime() + BINDING_WAIT_NANOS;
 
@@ -80,7 +82,7 @@ final class Reporter {
 
   synchronized void noteTried(long milliseconds) {
     long tried = shutsDown ? 0 : milliseconds;
-    // The keys were accepted only together with the trial.
+    // The application has accepted the revision only together with the trial's values.
     if (tried == 0 && report.getTriedMs() > 0) {
       report.clearAcceptedRevision();
     }
@@ -122,7 +124,7 @@ final class Reporter {
     if (refusal.isEmpty()) {
       report.setAcceptedRevision(view.revision());
     } else if (report.getAcceptedRevision() >= view.revision()) {
-      // A new binding takes an acceptance back.
+      // A new binding can refuse a revision that was accepted already.
       report.clearAcceptedRevision();
     }
     hasJudged = true;
@@ -147,9 +149,9 @@ final class Reporter {
     try {
       for (Causes told = new Causes(); !session.isClosed(); ) {
         Status ended = send(session, name, config);
-        // If the session fails too, its own error is enough.
+        // Pause first: if the session fails too, its own error is enough.
         Thread.sleep(options.timeout.toMillis() / 3);
-        // Without the call, no abort would arrive.
+        // End the trial, because without the Report call no abort of the rollout would arrive.
         config.takeTrial(session, Trial.getDefaultInstance());
         if (ended.isOk() || ended.getCode() == Status.Code.UNIMPLEMENTED) {
           return;
@@ -243,7 +245,7 @@ final class Reporter {
     }
   }
 
-  /** The member cuts it to its bytes. */
+  /** Counts characters. The member then cuts the text to the limit in bytes. */
   private static String cut(String text, Limit limit) {
     int room = limit.getNumber();
     return text.length() <= room ? text : text.substring(0, room - 3) + "...";

@@ -27,7 +27,7 @@ final class Trials {
   private final Map<ByteString, Trial.Change> changes = new HashMap<>();
   // Null without a trial.
   private Trial trial;
-  // The session that has told of its write.
+  // The session that has reported the write of the trial.
   private Session writtenIn;
   // Null until the application has accepted the trial.
   private volatile Thread checker;
@@ -42,7 +42,7 @@ final class Trials {
     this.onUnhealthy = onUnhealthy;
   }
 
-  /** True from the news of the trial's write until that revision arrives. */
+  /** True from the message that the trial was written until that revision arrives. */
   boolean isWritten() {
     return trial != null && trial.getWrittenAs() != 0;
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/features/applications/conductor.h"
+#include "server/features/applications/rollout_runner.h"
 
 #include <algorithm>
 #include <utility>
@@ -24,9 +24,9 @@ namespace {
 
 using datum::applications::ListResponse;
 
-// Each may hold a listing of all members.
-constexpr int kLooksMax = 4;
-constexpr base::Duration kLookPause = std::chrono::milliseconds(100);
+// Limits the jobs that are busy at once, because each may hold a listing of all members.
+constexpr int kListingsMax = 4;
+constexpr base::Duration kListingPause = std::chrono::milliseconds(100);
 constexpr base::Duration kWriteRetryPause = std::chrono::seconds(5);
 
 absl::StatusOr<std::vector<std::string>> KeysOfJob(const store::View& view, int64_t id) {
@@ -43,11 +43,12 @@ absl::StatusOr<std::vector<std::string>> KeysOfJob(const store::View& view, int6
 
 }  // namespace
 
-struct Conductor::Job {
-  // `revision` is that of a wait or of its undo, and 0 for a rollout. Requires: there is a key.
+// One running rollout, or one wait.
+struct RolloutRunner::Job {
+  // `revision` is the write or undo that a wait is about, and 0 for a rollout. Requires: a key.
   Job(int64_t plan, int64_t revision, std::vector<std::string> keys, base::TimePoint now,
       bool inherited)
-      : id(plan), is_inherited(inherited), began(now), looked_at(now) {
+      : id(plan), is_inherited(inherited), began(now), listed_at(now) {
     question.set_key(keys.front());
     question.set_range_end(keys.back() + '\0');
     question.set_guards_restarts(true);
@@ -66,26 +67,27 @@ struct Conductor::Job {
   }
 
   const int64_t id;
-  // An earlier leader has begun it.
+  // The rollout or wait has begun under an earlier leader.
   const bool is_inherited;
   const base::TimePoint began;
   datum::applications::ListRequest question;
-  // One of these two is set.
+  // A rollout has the driver, and a wait has the verdicts.
   std::unique_ptr<RolloutDriver> driver;
   std::unique_ptr<common::Verdicts> verdicts;
   bool is_busy = false;
   int64_t edition = 0;
+  // The applied index at which the plan was last found not to be outdated.
   raft::Index current_at;
-  base::TimePoint looked_at;
+  base::TimePoint listed_at;
   base::TimePoint due_at{};
   // Why the last write of the rollout was refused.
   absl::Status refusal;
   base::TimePoint writes_from{};
 };
 
-Conductor::Conductor(const Survey::Parts& parts, const Gate* gate,
-                     const ApplicationsReport* applications, CheckRollout check_rollout,
-                     Audit audit)
+RolloutRunner::RolloutRunner(const Survey::Parts& parts, const Gate* gate,
+                             const ApplicationsReport* applications, CheckRollout check_rollout,
+                             Audit audit)
     : gate_(*gate),
       state_(*parts.state),
       applications_(*applications),
@@ -94,7 +96,7 @@ Conductor::Conductor(const Survey::Parts& parts, const Gate* gate,
       survey_(parts, "canaries", "/datum.Peer/CanariesReport",
               std::bind_front(&ApplicationsReport::ListOwn, applications)) {}
 
-void Conductor::Start() {
+void RolloutRunner::Start() {
   thread_.Start("rollouts", [this] {
     while (!events_.closed()) {
       for (const auto& event : events_.TakeNow()) event();
@@ -103,17 +105,17 @@ void Conductor::Start() {
   });
 }
 
-void Conductor::Stop() {
+void RolloutRunner::Stop() {
   events_.Close();
   thread_.Join();
 }
 
-std::optional<datum::policy::Progress> Conductor::ProgressOf(int64_t id) const {
+std::optional<datum::policy::Progress> RolloutRunner::ProgressOf(int64_t id) const {
   const std::lock_guard lock(mutex_);
   return progress_.contains(id) ? std::optional(progress_.at(id)) : std::nullopt;
 }
 
-absl::Status Conductor::FindJobs(const store::View& view) {
+absl::Status RolloutRunner::FindJobs(const store::View& view) {
   const auto earlier = std::exchange(jobs_, {});
   if (view.format < store::kFormatOfRollouts) return absl::OkStatus();
   const auto add = [&](int64_t id, int64_t revision, int64_t edition) -> absl::Status {
@@ -138,7 +140,7 @@ absl::Status Conductor::FindJobs(const store::View& view) {
   return absl::OkStatus();
 }
 
-base::TimePoint Conductor::Step() {
+base::TimePoint RolloutRunner::Step() {
   const raft::NodeStatus status = gate_.replica().status();
   const bool leads = status.leader == status.self && gate_.CheckInCharge().ok() &&
                      state_.applied_term() == status.term;
@@ -147,7 +149,7 @@ base::TimePoint Conductor::Step() {
     jobs_.clear();
     has_caught_up_ = false;
   }
-  // The state reports its own damage.
+  // An error needs no handling here, because State reports damage itself.
   has_caught_up_ = leads && state_.WithView([&](const auto& view) { return FindJobs(*view); }).ok();
   {
     const std::lock_guard lock(mutex_);
@@ -159,19 +161,20 @@ base::TimePoint Conductor::Step() {
   }
   std::ranges::sort(idle, {}, &Job::due_at);
   const base::TimePoint now = gate_.Now();
-  size_t looks = jobs_.size() - idle.size();
+  size_t listings = jobs_.size() - idle.size();
   for (const JobRef& job : idle) {
-    if (looks++ >= kLooksMax) break;
-    if (job->due_at > now) return std::min(job->due_at, now + kLookPause);
+    if (listings++ >= kListingsMax) break;
+    if (job->due_at > now) return std::min(job->due_at, now + kListingPause);
     Ask(job);
   }
-  return now + kLookPause;
+  return now + kListingPause;
 }
 
-void Conductor::Ask(const JobRef& job) {
+void RolloutRunner::Ask(const JobRef& job) {
   job->is_busy = true;
   const auto take = [this, job](const absl::Status& status, std::string answer) {
-    events_.Push([this, job, status, answer = std::move(answer)] { Look(job, status, answer); });
+    events_.Push(
+        [this, job, status, answer = std::move(answer)] { TakeListing(job, status, answer); });
   };
   const auto ask_all = [this, job, take] {
     survey_.Ask(
@@ -186,48 +189,51 @@ void Conductor::Ask(const JobRef& job) {
                             });
 }
 
-void Conductor::Look(const JobRef& job, const absl::Status& asked, const std::string& answer) {
+void RolloutRunner::TakeListing(const JobRef& job, const absl::Status& asked,
+                                const std::string& answer) {
   job->is_busy = false;
   if (!jobs_.contains(job->id) || jobs_[job->id] != job) return;
   const base::TimePoint began = gate_.Now();
   ListResponse listing;
   Command command;
-  const auto look = [&](const std::shared_ptr<const store::View>& view) {
+  const auto evaluate = [&](const std::shared_ptr<const store::View>& view) {
     if (job->driver != nullptr) return Drive(*view, listing, job.get(), &command);
     Judge(*view, listing, job.get(), &command);
     return absl::OkStatus();
   };
-  const bool has_looked = asked.ok() && rpc::Parse(answer, &listing) && state_.WithView(look).ok();
-  if (!has_looked && job->driver != nullptr) job->driver->NoteFault();
-  job->looked_at = gate_.Now();
-  // Most waits end within moments. A large plan or fleet takes only a part of the thread.
-  job->due_at = job->looked_at + std::clamp((began - job->began) / 8, kLookPause / 10, kLookPause) +
-                std::min(10 * (job->looked_at - began), 5 * kLookPause);
-  if (has_looked && command.has_policy()) Publish(job, std::move(command));
+  const bool is_evaluated =
+      asked.ok() && rpc::Parse(answer, &listing) && state_.WithView(evaluate).ok();
+  if (!is_evaluated && job->driver != nullptr) job->driver->NoteFault();
+  job->listed_at = gate_.Now();
+  // Most waits end within moments, so young jobs ask more often. A slow job pauses longer.
+  job->due_at = job->listed_at +
+                std::clamp((began - job->began) / 8, kListingPause / 10, kListingPause) +
+                std::min(10 * (job->listed_at - began), 5 * kListingPause);
+  if (is_evaluated && command.has_policy()) Publish(job, std::move(command));
 }
 
-absl::Status Conductor::Drive(const store::View& view, const ListResponse& listing, Job* job,
-                              Command* command) {
+absl::Status RolloutRunner::Drive(const store::View& view, const ListResponse& listing, Job* job,
+                                  Command* command) {
   const store::ProposalRecord* const record = view.policy->FindProposal(job->id);
-  ASSIGN_OR_RETURN(const store::Ancestry history,
+  ASSIGN_OR_RETURN(const store::Ancestry ancestry,
                    AppliedAncestry(state_, gate_.options().cluster_id));
-  // Apply learns of a forced history only with its id.
-  if (record == nullptr || !store::IsRolling(record->proposal()) || history.id() == 0)
+  // After a force, apply sees the new ancestry only when the new incarnation has its id.
+  if (record == nullptr || !store::IsRolling(record->proposal()) || ancestry.id() == 0)
     return absl::OkStatus();
   std::string outdated;
-  // Only an entry can outdate a plan.
+  // Only a new log entry can outdate a plan, so the check runs once for each applied index.
   if (job->current_at != view.numbers.applied.index) {
     ASSIGN_OR_RETURN(const auto plan, store::ReadOutline(*view.reader, job->id));
     ASSIGN_OR_RETURN(outdated, store::WhyOutdated(plan, view.keys(), *view.auth,
                                                   *view.policy->policies, *record));
     if (outdated.empty()) job->current_at = view.numbers.applied.index;
   }
-  if (!outdated.empty() || record->parent() != store::ParentOf(history)) {
+  if (!outdated.empty() || record->parent() != store::ParentOf(ancestry)) {
     command->mutable_policy()->mutable_step()->set_id(job->id);
     return absl::OkStatus();
   }
-  auto step = job->driver->Look(*record, store::CanariesOf(*view.policy), listing,
-                                gate_.Now() - job->looked_at);
+  auto step = job->driver->Decide(*record, store::CanariesOf(*view.policy), listing,
+                                  gate_.Now() - job->listed_at);
   datum::policy::Progress progress = job->driver->progress();
   if (step.has_value() && step->write()) {
     if (job->refusal.ok() || gate_.Now() >= job->writes_from) {
@@ -250,8 +256,8 @@ absl::Status Conductor::Drive(const store::View& view, const ListResponse& listi
   return absl::OkStatus();
 }
 
-void Conductor::Judge(const store::View& view, const ListResponse& listing, Job* job,
-                      Command* command) const {
+void RolloutRunner::Judge(const store::View& view, const ListResponse& listing, Job* job,
+                          Command* command) const {
   const store::WaitRecord* const wait = view.policy->FindWait(job->question.connected_at());
   if (wait == nullptr) return;
   const base::Duration waited = gate_.Now() - job->began;
@@ -259,7 +265,8 @@ void Conductor::Judge(const store::View& view, const ListResponse& listing, Job*
   if (job->is_inherited && waited < common::Verdicts::kTimeToMove) return;
   const bool is_of_undo = wait->outcome().has_verdict();
   const int seen = job->verdicts->size();
-  // The earlier leader may have taken a busy application with it.
+  // A busy application of the earlier leader may not have reconnected yet. Wait for it, unless
+  // another application has refused.
   if (job->is_inherited && !is_of_undo && seen < wait->expected() &&
       waited < common::Verdicts::kTimeToReturn)
     is_done = is_done && job->verdicts->Result().refused().count() > 0;
@@ -278,7 +285,7 @@ void Conductor::Judge(const store::View& view, const ListResponse& listing, Job*
   verdict.set_is_late(!is_done || is_blind);
 }
 
-void Conductor::Publish(const JobRef& job, Command command) {
+void RolloutRunner::Publish(const JobRef& job, Command command) {
   job->is_busy = true;
   command.set_in_term(term_);
   command.set_time_ms(static_cast<uint64_t>(gate_.CalendarMs()));
@@ -286,8 +293,8 @@ void Conductor::Publish(const JobRef& job, Command command) {
     job->is_busy = false;
     if (outcome.kind != raft::PublishOutcome::Kind::kApplied) return;
     job->refusal = outcome.result.status;
-    if (job->refusal.ok()) return Record(*job, outcome.result.response);
-    job->due_at += 5 * kLookPause;
+    if (job->refusal.ok()) return AuditWrite(*job, outcome.result.response);
+    job->due_at += 5 * kListingPause;
   };
   gate_.replica().Publish(command.SerializeAsString(),
                           gate_.Now() + gate_.options().request_timeout,
@@ -296,7 +303,7 @@ void Conductor::Publish(const JobRef& job, Command command) {
                           });
 }
 
-void Conductor::Record(const Job& job, const std::string& response) const {
+void RolloutRunner::AuditWrite(const Job& job, const std::string& response) const {
   const auto record = [&](const std::string& cause, int64_t revision, const std::string& failure) {
     if (revision == 0 && failure.empty()) return;
     if (revision != 0)
@@ -305,7 +312,7 @@ void Conductor::Record(const Job& job, const std::string& response) const {
     const auto audit = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
       const store::ProposalRecord* const rollout = view->policy->FindProposal(job.id);
       const store::WaitRecord* const wait = view->policy->FindWait(job.question.connected_at());
-      // A missing outline would count as damage.
+      // Without a record the outline is gone too, and reading it would count as damage.
       if (rollout == nullptr && wait == nullptr) return absl::OkStatus();
       ASSIGN_OR_RETURN(auto outline, store::ReadOutline(*view->reader, job.id));
       datum::config::ApplyRequest plan = RequestOfPlan(std::move(outline));

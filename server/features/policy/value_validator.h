@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// judge.h: checks the value of a key against all policies that cover it.
+// value_validator.h: checks the value of a key against all policies that cover it.
 //
 // Threads: any, but no event loop.
 
@@ -26,36 +26,36 @@ namespace server::policy {
 
 using datum::policy::Violation;
 
-struct Verdict {
+struct ValidationResult {
   std::optional<Violation> violation;
   // A policy asks for the syntax, but nothing tells the language.
   bool is_unchecked = false;
 };
 
-class Judge {
+class ValueValidator {
  public:
   using Compiled = absl::StatusOr<std::shared_ptr<const values::Schema>>;
 
   // `memory` must outlive this.
-  Judge(std::shared_ptr<const store::PolicySet> policies, CheckMemory* memory)
+  ValueValidator(std::shared_ptr<const store::PolicySet> policies, CheckMemory* memory)
       : policies_(std::move(policies)), memory_(memory) {}
 
   const store::PolicySet& policies() const { return *policies_; }
 
   // Errors: those of the view's reads.
-  absl::StatusOr<Verdict> Check(std::string_view key, std::string_view value,
-                                const NacosTypes& types, const SpringFiles& spring) const;
+  absl::StatusOr<ValidationResult> Check(std::string_view key, std::string_view value,
+                                         const NacosTypes& types, const SpringFiles& spring) const;
   // `policy` is one of policies(). Null if it has no schema.
   Compiled SchemaOf(const store::Policy& policy) const;
 
-  // For a policy that is not stored yet.
+  // Checks a policy that is not stored yet, and returns a validator with only that policy.
   // Errors: InvalidArgument with the cause; FailedPrecondition if it needs a newer format.
-  static absl::StatusOr<std::unique_ptr<const Judge>> ForNew(const store::Policy& policy,
-                                                             base::Format format,
-                                                             CheckMemory* memory);
+  static absl::StatusOr<std::unique_ptr<const ValueValidator>> ForNew(const store::Policy& policy,
+                                                                      base::Format format,
+                                                                      CheckMemory* memory);
 
  private:
-  // The last of the files is the checked one.
+  // Checks the last file of `stack`.
   std::optional<values::Mistake> CheckBy(const store::Policy& policy,
                                          const SpringStack& stack) const;
 
@@ -67,7 +67,7 @@ class Judge {
   mutable size_t schema_bytes_ = 0;
 };
 
-// By the language that the ending of `name` gives.
+// Checks the syntax in the language that the ending of `name` gives.
 std::optional<Violation> CheckSyntax(std::string_view name, std::string_view value,
                                      CheckMemory* memory);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/features/policy/judge.h"
+#include "server/features/policy/value_validator.h"
 
 #include <string>
 
@@ -36,7 +36,7 @@ values::Language LanguageOf(const Policy& policy, values::Language of_key) {
   }
 }
 
-// Its clients do that, by the beginning of the data id.
+// Nacos's clients encrypt a configuration whose data id begins with "cipher-".
 bool IsEncryptedByNacos(std::string_view key) {
   return key.starts_with(nacos::kConfigPrefix) &&
          key.substr(key.rfind('/')).starts_with("/cipher-");
@@ -71,7 +71,7 @@ absl::Status CheckRoles(const Policy& policy) {
 
 }  // namespace
 
-Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
+ValueValidator::Compiled ValueValidator::SchemaOf(const Policy& policy) const {
   if (policy.schema().empty()) return nullptr;
   std::unique_lock lock(mutex_);
   if (const auto known = schemas_.find(&policy); known != schemas_.end()) return known->second;
@@ -82,7 +82,7 @@ Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
                    values::Schema::Compile(policy.schema()));
   lock.lock();
   schema_bytes_ += schema->memory_bytes();
-  // Those that are still in use are compiled again.
+  // Drop the whole cache. Schemas that are still in use are compiled again.
   if (schema_bytes_ > memory_->schema_bytes_max()) {
     schemas_.clear();
     schema_bytes_ = schema->memory_bytes();
@@ -90,19 +90,20 @@ Judge::Compiled Judge::SchemaOf(const Policy& policy) const {
   return schemas_[&policy] = std::move(schema);
 }
 
-absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view value,
-                                     const NacosTypes& types, const SpringFiles& spring) const {
-  Verdict verdict;
+absl::StatusOr<ValidationResult> ValueValidator::Check(std::string_view key, std::string_view value,
+                                                       const NacosTypes& types,
+                                                       const SpringFiles& spring) const {
+  ValidationResult result;
   std::string_view name = store::GoverningKey(key);
   const std::string_view suffix = key.substr(name.size());
   if (suffix == nacos::kMetaSuffix || policies_->Find(key, store::ChecksValues) == nullptr) {
-    return verdict;
+    return result;
   }
   std::optional<nacos::Gray> gray;
   if (suffix == nacos::kBetaSuffix || suffix.starts_with(nacos::kTagSuffix)) {
     gray = nacos::Gray::Decode(value);
     if (!gray.has_value())
-      return Verdict{ViolationOf(key, {.reason = "it is no beta or tag release"})};
+      return ValidationResult{ViolationOf(key, {.reason = "it is no beta or tag release"})};
     value = gray->content;
   } else {
     name = key;
@@ -121,18 +122,18 @@ absl::StatusOr<Verdict> Judge::Check(std::string_view key, std::string_view valu
   policies_->Find(key, [&](const Policy& policy) {
     if (!store::ChecksValues(policy)) return false;
     own.language = LanguageOf(policy, of_key);
-    verdict.is_unchecked |= own.language == values::Language::kNone && policy.schema().empty();
+    result.is_unchecked |= own.language == values::Language::kNone && policy.schema().empty();
     const std::optional<values::Mistake> mistake = CheckBy(policy, stack);
-    if (mistake.has_value()) verdict.violation = ViolationOf(key, *mistake);
+    if (mistake.has_value()) result.violation = ViolationOf(key, *mistake);
     return mistake.has_value();
   });
-  return verdict;
+  return result;
 }
 
-std::optional<values::Mistake> Judge::CheckBy(const Policy& policy,
-                                              const SpringStack& stack) const {
+std::optional<values::Mistake> ValueValidator::CheckBy(const Policy& policy,
+                                                       const SpringStack& stack) const {
   const Compiled schema = SchemaOf(policy);
-  // A member of another version has accepted it.
+  // A member of another version may have accepted a schema that this one cannot compile.
   if (!schema.ok())
     return values::Mistake{
         .reason = absl::StrCat("this member cannot use the schema: ", schema.status().message())};
@@ -155,9 +156,9 @@ std::optional<Violation> CheckSyntax(std::string_view name, std::string_view val
   return ViolationOf(name, *mistake);
 }
 
-absl::StatusOr<std::unique_ptr<const Judge>> Judge::ForNew(const Policy& policy,
-                                                           base::Format format,
-                                                           CheckMemory* memory) {
+absl::StatusOr<std::unique_ptr<const ValueValidator>> ValueValidator::ForNew(const Policy& policy,
+                                                                             base::Format format,
+                                                                             CheckMemory* memory) {
   if (policy.prefix().size() > kPrefixBytesMax) {
     return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");
   }
@@ -188,11 +189,11 @@ absl::StatusOr<std::unique_ptr<const Judge>> Judge::ForNew(const Policy& policy,
   RETURN_IF_ERROR(CheckRoles(policy));
   const absl::Status checked = store::KeyPattern::Check(policy.match());
   if (!checked.ok()) return InvalidPolicy(checked.message());
-  auto judge = std::make_unique<const Judge>(
+  auto validator = std::make_unique<const ValueValidator>(
       std::make_shared<store::PolicySet>(std::vector{policy}), memory);
-  const Compiled schema = judge->SchemaOf(judge->policies().all()[0]);
+  const Compiled schema = validator->SchemaOf(validator->policies().all()[0]);
   if (!schema.ok()) return InvalidPolicy(schema.status().message());
-  if (format >= store::kFormatOfWiderPolicies || !store::IsWider(policy)) return judge;
+  if (format >= store::kFormatOfWiderPolicies || !store::IsWider(policy)) return validator;
   return absl::FailedPreconditionError(
       absl::StrCat("datum: this policy needs format ", store::kFormatOfWiderPolicies,
                    ". Upgrade all members, then run `datumctl cluster upgrade`"));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// conductor.h: on the leader, asks all members for the applications of each rollout and each wait,
-// gives the listing to a RolloutDriver or to Verdicts, and publishes what these conclude.
+// rollout_runner.h: on the leader, runs each rollout (a change that applications try in stages) and
+// each wait (for applications to accept a write). It asks all members for their applications, gives
+// the listing to a RolloutDriver or to Verdicts, and publishes what these conclude.
 //
 // Threads: Wake and ProgressOf from any. It has one of its own.
 
@@ -23,27 +24,27 @@
 
 namespace server {
 
-class Conductor {
+class RolloutRunner {
  public:
-  // No call of a client causes these writes, or ends these rollouts.
+  // Adds a write or a failed rollout to the audit log, because no client's call covers them.
   using Audit = std::function<void(const std::string& cause, const std::string& author,
                                    const datum::config::ApplyRequest& plan,
                                    const absl::StatusOr<int64_t>& revision)>;
 
   // All must outlive this.
-  Conductor(const Survey::Parts& parts, const Gate* gate, const ApplicationsReport* applications,
-            CheckRollout check_rollout, Audit audit);
-  ~Conductor() { Stop(); }
+  RolloutRunner(const Survey::Parts& parts, const Gate* gate,
+                const ApplicationsReport* applications, CheckRollout check_rollout, Audit audit);
+  ~RolloutRunner() { Stop(); }
 
   void Start();
   // Requires: the survey has not stopped yet.
   void Stop();
   Survey& survey() { return survey_; }
-  // After a change of a rollout or a wait.
+  // Call this after a rollout or a wait has changed.
   void Wake() {
     events_.Push([] {});
   }
-  // Nothing unless this member drives that rollout.
+  // Returns nothing unless this member runs that rollout.
   std::optional<datum::policy::Progress> ProgressOf(int64_t id) const;
 
  private:
@@ -51,17 +52,17 @@ class Conductor {
   using JobRef = std::shared_ptr<Job>;
   using Command = etcdserverpb::InternalRaftRequest;
 
-  // Begins the looks that are due. Returns the time of the next one.
+  // Asks for the listings that are due. Returns when Step must run again.
   base::TimePoint Step();
   absl::Status FindJobs(const store::View& view);
   void Ask(const JobRef& job);
-  void Look(const JobRef& job, const absl::Status& asked, const std::string& answer);
+  void TakeListing(const JobRef& job, const absl::Status& asked, const std::string& answer);
   absl::Status Drive(const store::View& view, const datum::applications::ListResponse& listing,
                      Job* job, Command* command);
   void Judge(const store::View& view, const datum::applications::ListResponse& listing, Job* job,
              Command* command) const;
   void Publish(const JobRef& job, Command command);
-  void Record(const Job& job, const std::string& response) const;
+  void AuditWrite(const Job& job, const std::string& response) const;
 
   const Gate& gate_;
   const State& state_;
@@ -70,14 +71,14 @@ class Conductor {
   const Audit audit_;
   // 0 unless this member leads.
   uint64_t term_ = 0;
-  // It has found the jobs of earlier terms.
+  // True when FindJobs has run in this term. Jobs that it finds later are not inherited.
   bool has_caught_up_ = false;
   // By the id of their plan.
   std::map<int64_t, JobRef> jobs_;
   mutable std::mutex mutex_;
   std::map<int64_t, datum::policy::Progress> progress_;  // guarded by mutex_
   base::BatchQueue<std::function<void()>> events_;
-  // Its own, so that the listings of clients cannot crowd it out.
+  // A separate survey, so that the listings of clients cannot crowd out those of the runner.
   Survey survey_;
   base::NamedThread thread_;
 };

@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// Scouts look for a cluster in charge while the follower is with a standby. Each endpoint has its
-// own, because the silent hosts of a lost site must not delay the news of a promotion.
-type scouts struct {
+// probers look for a cluster in charge while the follower reads from a standby. Each endpoint has
+// its own goroutine, so that the silent hosts of a lost site do not delay noticing a promotion.
+type probers struct {
 	config *Config
-	// Ends when a scout has succeeded, or the Config is closed.
+	// Ends when a prober has succeeded, or the Config is closed.
 	search  context.Context
 	running sync.WaitGroup
 	// Gets the endpoint of a standby that has just answered, if the follower waits for one.
@@ -26,9 +26,9 @@ type scouts struct {
 	inCharge int
 }
 
-func startScouts(life context.Context, config *Config, patience time.Duration, told causes) *scouts {
+func startProbers(life context.Context, config *Config, patience time.Duration, told causes) *probers {
 	search, end := context.WithCancel(life)
-	s := &scouts{config: config, search: search, standbys: make(chan string)}
+	s := &probers{config: config, search: search, standbys: make(chan string)}
 	finish := func(turn int) {
 		s.first.Do(func() { s.inCharge = turn })
 		end()
@@ -44,12 +44,12 @@ func startScouts(life context.Context, config *Config, patience time.Duration, t
 }
 
 // result waits for the end of the search, and returns the index of the endpoint that was found.
-func (s *scouts) result() int {
+func (s *probers) result() int {
 	s.running.Wait()
 	return s.inCharge
 }
 
-func (s *scouts) awaitInCharge(endpoint string, patience time.Duration, told causes) {
+func (s *probers) awaitInCharge(endpoint string, patience time.Duration, told causes) {
 	for {
 		err := inSession(s.search, &s.config.options, endpoint, patience, func(session *session) error {
 			return s.askWhileReadOnly(session, endpoint)
@@ -65,7 +65,7 @@ func (s *scouts) awaitInCharge(endpoint string, patience time.Duration, told cau
 }
 
 // askWhileReadOnly keeps the session, because each login costs the server a hash of the password.
-func (s *scouts) askWhileReadOnly(session *session, endpoint string) error {
+func (s *probers) askWhileReadOnly(session *session, endpoint string) error {
 	for {
 		_, err := session.newestRevision(s.config.options.Prefix)
 		if errors.Is(err, errStandby) {

@@ -12,10 +12,10 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiConsumer;
 
 /**
- * Look for a cluster in charge while the follower is with a standby. Each endpoint has its own
- * thread, because the silent hosts of a lost site must not delay the news of a promotion.
+ * Looks for a cluster in charge while the follower reads from a standby. Each endpoint has its own
+ * thread, so that the silent hosts of a lost site do not delay noticing a promotion.
  */
-final class Scouts implements AutoCloseable {
+final class Probers implements AutoCloseable {
   private final Options options;
   private final RangeRequest range;
   private final Duration patience;
@@ -27,7 +27,7 @@ final class Scouts implements AutoCloseable {
   private String standby;
   private Session followed;
 
-  Scouts(
+  Probers(
       Options options,
       RangeRequest range,
       Duration patience,
@@ -45,7 +45,7 @@ final class Scouts implements AutoCloseable {
 
   void start() {
     for (String endpoint : options.endpoints) {
-      Thread thread = new Thread(() -> scout(endpoint), "datum-config-scout");
+      Thread thread = new Thread(() -> probe(endpoint), "datum-config-scout");
       thread.setDaemon(true);
       threads.add(thread);
       thread.start();
@@ -66,7 +66,7 @@ final class Scouts implements AutoCloseable {
     return inCharge == null ? standby : null;
   }
 
-  /** This is how the follower is called back. An interrupt could hit the application's callback. */
+  /** Closing the session wakes the follower. An interrupt could hit the application's callback. */
   synchronized void closeWhenFound(Session session) {
     followed = session;
     if (inCharge != null) {
@@ -80,7 +80,7 @@ final class Scouts implements AutoCloseable {
     threads.forEach(Thread::interrupt);
   }
 
-  private void scout(String endpoint) {
+  private void probe(String endpoint) {
     try {
       while (!closed) {
         try (Session session = new Session(options, endpoint, patience)) {
