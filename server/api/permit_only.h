@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// permit_only.h: for a face that has the answer to a Range in its cache.
+// permit_only.h: for a frontend that has the answer to a Range in its cache.
 
 #pragma once
 
