@@ -191,8 +191,8 @@ absl::Status Connections::WithCause(const absl::Status& failure) {
     lacks_leader = true;
   }
   if (!lacks_leader) return failure;
-  return absl::Status(failure.code(),
-                      absl::StrCat("the members that answer have no leader (", failure.message(), ")"));
+  return {failure.code(),
+          absl::StrCat("the members that answer have no leader (", failure.message(), ")")};
 }
 
 absl::Status Connections::RunOn(std::string_view name, absl::Duration timeout,

@@ -46,12 +46,15 @@ constexpr Advice kAdvice[] = {
      "status --cluster\" says which, and what helps."},
     {"etcdserver: invalid auth token", "Use a newer --auth-jwt-token, or --user."},
     {"etcdserver: permission denied",
-     "\"datumctl user get NAME --detail\" shows what a user may do. Commands for users, members "
-     "and rules need the role root."},
+     "\"datumctl user get NAME --detail\" shows what a user may do. A permission without --prefix "
+     "covers one key. Commands for users, members and rules need the role root."},
     {"etcdserver: no leader", kCheckQuorum},
     {"have no leader", kCheckQuorum},
     {"Connection refused",
-     "Start the server, or give its address in --endpoints or ETCDCTL_ENDPOINTS."},
+     "Start the server, or give its address in --endpoints or ETCDCTL_ENDPOINTS. \"datumctl "
+     "inspect\" shows members that run but wait for others."},
+    {"unknown service etcdserverpb",
+     "This may be the port for members, such as 2380. Give the port for clients, such as 2379."},
     {"required revision has been compacted",
      "Under a retention rule, \"datumctl history\" and \"datumctl get --at\" still read older "
      "revisions."},
