@@ -10,7 +10,8 @@ namespace {
 TEST(DatumctlAdvice, TellsWhatToDo) {
   EXPECT_EQ(AdviceFor("failed to grant lease (etcdserver: user name is empty)"),
             "The cluster has authentication. Name a user with --user, or in ETCDCTL_USER.");
-  EXPECT_EQ(AdviceFor("etcdserver: no leader"), "");
+  EXPECT_TRUE(AdviceFor("etcdserver: no leader").starts_with("More than half"));
+  EXPECT_EQ(AdviceFor("no leader endpoint given at [a:1]"), "");
 }
 
 }  // namespace
