@@ -126,7 +126,8 @@ func TestALateUndoSpeaksOfTheUsersKeys(t *testing.T) {
 
 func TestGetShowsWhenAndByWhomAKeyWasWritten(t *testing.T) {
 	t.Parallel()
-	r := rig.New(t, 1).BecomeRootBesideAnn("read")
+	r := rig.New(t, 1)
+	r.BecomeRootBesideAnn("read")
 	r.Ctl("retention", "set", "/a", "--age=1d")
 	for _, value := range []string{"1", "2"} {
 		r.Ctl("put", "/a", value)
