@@ -16,7 +16,7 @@ absl::Status AnswerFile::MakeRoom(uint64_t answer_bytes, std::vector<std::string
   is_large_ |= answer_bytes > options_.memory_bytes;
   if (!is_large_) return absl::OkStatus();
   absl::Status stored;
-  size_t number = places_.empty() ? 1 : places_.rbegin()->first + 1;
+  size_t number = extents_.empty() ? 1 : extents_.rbegin()->first + 1;
   for (; stored.ok() && number + 1 < pieces->size(); ++number) {
     std::string& piece = (*pieces)[number];
     if (piece.size() > store::kSmallAnswerBytes) stored = Store(number, &piece);
@@ -37,7 +37,7 @@ absl::Status AnswerFile::Store(size_t number, std::string* piece) {
     RETURN_IF_ERROR(files.Remove(path));
   }
   RETURN_IF_ERROR(file_->WriteAt(bytes_, *piece));
-  places_[number] = {bytes_, piece->size()};
+  extents_[number] = {bytes_, piece->size()};
   bytes_ += piece->size();
   // Assigning an empty string would keep the buffer.
   std::string().swap(*piece);
@@ -45,10 +45,10 @@ absl::Status AnswerFile::Store(size_t number, std::string* piece) {
 }
 
 void AnswerFile::Load(size_t number, std::string* piece) const {
-  const auto place = places_.find(number);
-  if (place == places_.end()) return;
-  absl::StatusOr<std::string> bytes = file_->ReadAt(place->second.offset, place->second.bytes);
-  LOG_IF(FATAL, !bytes.ok() || bytes->size() != place->second.bytes)
+  const auto extent = extents_.find(number);
+  if (extent == extents_.end()) return;
+  absl::StatusOr<std::string> bytes = file_->ReadAt(extent->second.offset, extent->second.bytes);
+  LOG_IF(FATAL, !bytes.ok() || bytes->size() != extent->second.bytes)
       << "the disk has lost a part of a large answer: " << bytes.status();
   bytes->append(*piece).swap(*piece);
 }

@@ -53,7 +53,7 @@ class AnswerFile final : public rpc::StoredPieces {
   const AnswerFileOptions& options_;
   std::unique_ptr<base::File> file_;
   // By the number of the piece.
-  std::map<size_t, Extent> places_;
+  std::map<size_t, Extent> extents_;
   uint64_t bytes_ = 0;
   // Stays set after a sort, whose pieces begin again at 0 bytes.
   bool is_large_ = false;

@@ -78,7 +78,7 @@ absl::Status ReadCopy(Copy* copy) {
   });
 }
 
-bool AreOneHistory(const Copy& a, const Copy& b) {
+bool AreOneIncarnation(const Copy& a, const Copy& b) {
   if (a.has_forked != b.has_forked || store::HaveForked(a.trail, b.trail)) return false;
   if (a.ancestry.id() != 0 && b.ancestry.id() != 0) return a.ancestry.id() == b.ancestry.id();
   return a.cluster_id == b.cluster_id &&
@@ -120,7 +120,7 @@ std::vector<const Copy*> NewestCopies(const std::vector<Copy>& copies) {
     // the term alone would prefer an old copy that somebody has opened.
     const auto is_newer = [&](const Copy& other) {
       return other.read.ok() && (store::HasReplaced(other.ancestry, copy.ancestry) ||
-                                 (AreOneHistory(other, copy) && other.revision >= copy.revision &&
+                                 (AreOneIncarnation(other, copy) && other.revision >= copy.revision &&
                                   std::tuple(other.term, other.index, &copy) >
                                       std::tuple(copy.term, copy.index, &other)));
     };

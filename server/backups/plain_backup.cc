@@ -28,9 +28,9 @@ bool IsEncryptedFile(const std::string& path) {
   return age::IsEncrypted(start);
 }
 
-std::string NearestDirectory(const std::string& place) {
+std::string NearestDirectory(const std::string& destination) {
   std::error_code error;
-  std::filesystem::path path = std::filesystem::absolute(place, error);
+  std::filesystem::path path = std::filesystem::absolute(destination, error);
   while (path.has_relative_path() && !is_directory(path, error)) path = path.parent_path();
   return path;
 }
@@ -58,13 +58,13 @@ absl::StatusOr<std::shared_ptr<const std::string>> MakeScratchDirectory() {
 }
 
 absl::Status WithPlainBackup(const std::string& path, const std::vector<age::Identity>& identities,
-                             const std::string& place,
+                             const std::string& destination,
                              absl::FunctionRef<absl::Status(const std::string& plain)> read) {
   if (!IsEncryptedFile(path)) return read(path);
   if (identities.empty()) {
     return absl::UnauthenticatedError(path + " is encrypted; name its key with --identity-file");
   }
-  const std::string directory = NearestDirectory(place);
+  const std::string directory = NearestDirectory(destination);
   const std::string described = "a temporary file in " + directory;
   std::string name = directory + "/decrypted-XXXXXX";
   const int copy = mkostemp(name.data(), O_CLOEXEC);

@@ -29,7 +29,7 @@ absl::StatusOr<std::shared_ptr<const std::string>> MakeScratchDirectory();
 // Calls `read` with `path`, or with a decrypted copy on the disk that has or will have `place`.
 // Errors: those of `read`, which then name `path`; Unauthenticated; DataLoss; those of the disks.
 absl::Status WithPlainBackup(const std::string& path, const std::vector<age::Identity>& identities,
-                             const std::string& place,
+                             const std::string& destination,
                              absl::FunctionRef<absl::Status(const std::string& plain)> read);
 
 }  // namespace server

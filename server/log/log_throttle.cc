@@ -7,13 +7,13 @@
 
 namespace server {
 
-bool LogThrottle::Admits(const std::string& place, size_t bytes, base::TimePoint now) {
-  base::TimePoint& rested_at = rested_at_.try_emplace(place, now).first->second;
-  if (rested_at >= now + kBurstLines * kLinePause) {
-    ++left_out_[place];
+bool LogThrottle::Admits(const std::string& call_site, size_t bytes, base::TimePoint now) {
+  base::TimePoint& refilled_at = refilled_at_.try_emplace(call_site, now).first->second;
+  if (refilled_at >= now + kBurstLines * kLinePause) {
+    ++left_out_[call_site];
     return false;
   }
-  rested_at = std::max(rested_at, now) + static_cast<int64_t>(1 + bytes / 1024) * kLinePause;
+  refilled_at = std::max(refilled_at, now) + static_cast<int64_t>(1 + bytes / 1024) * kLinePause;
   return true;
 }
 

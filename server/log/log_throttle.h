@@ -24,7 +24,7 @@ class LogThrottle {
   static constexpr base::Duration kLinePause = std::chrono::milliseconds(100);
 
   // Returns false, and counts the line, if it must be left out.
-  bool Admits(const std::string& place, size_t bytes, base::TimePoint now);
+  bool Admits(const std::string& call_site, size_t bytes, base::TimePoint now);
 
   bool has_left_out() const { return !left_out_.empty(); }
   // The lines that each place has lost since the last call.
@@ -32,7 +32,7 @@ class LogThrottle {
 
  private:
   // The time at which a place would have its whole burst again.
-  std::map<std::string, base::TimePoint> rested_at_;
+  std::map<std::string, base::TimePoint> refilled_at_;
   std::map<std::string, uint64_t> left_out_;
 };
 

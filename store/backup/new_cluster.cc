@@ -44,7 +44,7 @@ absl::Status BumpRevision(const ImportOptions& options, int64_t highest, Applied
 
 }  // namespace
 
-absl::StatusOr<Ancestry> BeginHistory(const ImportOptions& options, const Ancestry& parent,
+absl::StatusOr<Ancestry> BeginIncarnation(const ImportOptions& options, const Ancestry& parent,
                                       AppliedRecord* numbers, PendingWrites* pending) {
   Ancestry next = SuccessorOf(parent, options.known);
   RETURN_IF_ERROR(BumpRevision(options, next.highest_revision(), numbers));
@@ -77,7 +77,7 @@ absl::StatusOr<Imported> BeginCluster(const ImportOptions& options, std::string_
   ASSIGN_OR_RETURN(Ancestry ancestry, ReadAncestry(*engine));
   if (old_first_state != first_state) {
     PendingWrites pending(engine);
-    ASSIGN_OR_RETURN(ancestry, BeginHistory(options, ancestry, &numbers, &pending));
+    ASSIGN_OR_RETURN(ancestry, BeginIncarnation(options, ancestry, &numbers, &pending));
     numbers.applied = options.position;
     numbers.state_hash = 0;
     numbers.digest = {};

@@ -23,7 +23,7 @@ namespace store {
 inline constexpr raft::LogPosition kFirstPosition{raft::Term(1), raft::Index(1)};
 
 // The two steps that an import shares with BeginCluster.
-absl::StatusOr<Ancestry> BeginHistory(const ImportOptions& options, const Ancestry& parent,
+absl::StatusOr<Ancestry> BeginIncarnation(const ImportOptions& options, const Ancestry& parent,
                                       AppliedRecord* numbers, PendingWrites* pending);
 void WriteCluster(const ImportOptions& options, PendingWrites* pending);
 

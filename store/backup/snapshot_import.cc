@@ -205,7 +205,7 @@ class Importer {
     }
     ASSIGN_OR_RETURN(
         imported_.ancestry,
-        BeginHistory(options_, saved_.value_or(SavedState()).ancestry, &numbers_, &pending_));
+        BeginIncarnation(options_, saved_.value_or(SavedState()).ancestry, &numbers_, &pending_));
     return absl::OkStatus();
   }
 

@@ -102,9 +102,9 @@ void Chain::NoteCheck(base::TimePoint began) {
 }
 
 absl::Status Chain::Refresh() {
-  ASSIGN_OR_RETURN(const uint64_t place, store_->Place());
+  ASSIGN_OR_RETURN(const uint64_t location_id, store_->LocationId());
   // In another folder, the next number may be free although another cluster has the archive.
-  if (std::exchange(place_, place) != place) search_due_ = base::TimePoint::min();
+  if (std::exchange(location_id_, location_id) != location_id) search_due_ = base::TimePoint::min();
   const base::TimePoint began = clock_->Now();
   if (head().number() == 0 || began >= search_due_) return Search();
   if (began >= check_due_) {

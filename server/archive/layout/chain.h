@@ -69,7 +69,7 @@ class Chain {
   }
 
   // The store's, as of the last Refresh.
-  uint64_t place() const { return place_; }
+  uint64_t location_id() const { return location_id_; }
 
   Link Next() const { return NextOf(head_); }
 
@@ -85,7 +85,7 @@ class Chain {
   ObjectStore* const store_;
   const base::Clock* const clock_;
   HashedLink head_;
-  uint64_t place_ = 0;
+  uint64_t location_id_ = 0;
   base::TimePoint search_due_ = base::TimePoint::min();
   // The head at the last check, and the time of the next one.
   HashedLink checked_;

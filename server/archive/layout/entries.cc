@@ -104,7 +104,7 @@ absl::StatusOr<std::vector<raft::EntryRef>> DecodeEntries(
   if (link.entries() == 0) return std::vector<raft::EntryRef>();
   auto entries =
       link.encrypted() ? DecodeEncrypted(link, body, identities) : DecodePlain(link, body);
-  RETURN_IF_ERROR(OfObject(LinkName(link.number()), entries.status()));
+  RETURN_IF_ERROR(WithObjectName(LinkName(link.number()), entries.status()));
   return entries;
 }
 

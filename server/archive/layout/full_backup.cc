@@ -169,7 +169,7 @@ absl::Status DownloadBackup(ObjectStore* store, const Manifest& backup,
                             const std::vector<age::Identity>& identities,
                             const std::string& directory, const base::OnProgress& on_progress) {
   RETURN_IF_ERROR(base::CheckFormatKnown(DataName(backup), backup.format()));
-  return OfObject(DataName(backup), Download(store, backup, identities, directory, on_progress));
+  return WithObjectName(DataName(backup), Download(store, backup, identities, directory, on_progress));
 }
 
 }  // namespace server::archive

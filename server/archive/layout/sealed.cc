@@ -52,7 +52,7 @@ absl::Status Damaged(const std::string& name, const std::string& how) {
   return absl::DataLossError(absl::StrCat(name, " is damaged: ", how));
 }
 
-absl::Status OfObject(const std::string& name, const absl::Status& status) {
+absl::Status WithObjectName(const std::string& name, const absl::Status& status) {
   if (absl::IsDataLoss(status)) return Damaged(name, std::string(status.message()));
   if (!absl::IsUnauthenticated(status)) return status;
   return absl::UnauthenticatedError(

@@ -88,34 +88,34 @@ bool ShareADirectory(const Owner& a, const Owner& b) {
   return std::ranges::find_first_of(a.directories(), b.directories()) != a.directories().end();
 }
 
-bool ShareASeat(const Owner& a, const Owner& b) {
+bool ShareAnAdvertisedAddress(const Owner& a, const Owner& b) {
   return std::ranges::find_first_of(a.seat(), b.seat()) != a.seat().end();
 }
 
-bool IsSameHistory(const Owner& a, const Owner& b) {
+bool IsSameIncarnation(const Owner& a, const Owner& b) {
   if (a.history() != 0 && b.history() != 0) return a.history() == b.history();
   return a.cluster_id() == b.cluster_id() && ShareADirectory(a, b);
 }
 
 bool IsSameCluster(const Owner& a, const Owner& b) {
-  if (base::Planted("clone-is-owner")) return IsSameHistory(a, b);
-  return IsSameHistory(a, b) && (a.sole_voter() != b.sole_voter() || a.seat().empty() ||
-                                 b.seat().empty() || ShareASeat(a, b));
+  if (base::Planted("clone-is-owner")) return IsSameIncarnation(a, b);
+  return IsSameIncarnation(a, b) && (a.sole_voter() != b.sole_voter() || a.seat().empty() ||
+                                 b.seat().empty() || ShareAnAdvertisedAddress(a, b));
 }
 
 bool WasOwner(const Link& link, const Owner& cluster) {
   // Also by a directory alone, because --force-new-cluster must not lift a fence.
-  const auto is_kin = [&](const Owner& other) {
-    return IsSameHistory(other, cluster) || ShareADirectory(other, cluster);
+  const auto is_related = [&](const Owner& other) {
+    return IsSameIncarnation(other, cluster) || ShareADirectory(other, cluster);
   };
-  return !is_kin(link.owner()) && !(IsProvisional(link) && is_kin(link.unasked().silent())) &&
-         std::ranges::none_of(DisplacedOf(link), is_kin, &Unasked::Displaced::owner) &&
-         std::ranges::any_of(link.former_owners(), is_kin);
+  return !is_related(link.owner()) && !(IsProvisional(link) && is_related(link.unasked().silent())) &&
+         std::ranges::none_of(DisplacedOf(link), is_related, &Unasked::Displaced::owner) &&
+         std::ranges::any_of(link.former_owners(), is_related);
 }
 
 bool WasDisplaced(const Link& link, const Owner& cluster, uint32_t timeline) {
   return std::ranges::any_of(DisplacedOf(link), [&](const Unasked::Displaced& displaced) {
-    return displaced.timeline() == timeline && IsSameHistory(displaced.owner(), cluster);
+    return displaced.timeline() == timeline && IsSameIncarnation(displaced.owner(), cluster);
   });
 }
 

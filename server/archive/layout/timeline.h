@@ -22,17 +22,17 @@ using datum::archive::Owner;
 using Wait = std::function<bool(base::Duration)>;
 
 // The owner looks this often while it has writes, and writes at least this often.
-inline constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
+inline constexpr base::Duration kPollInterval = std::chrono::milliseconds(500);
 inline constexpr base::Duration kHeartbeatInterval = std::chrono::minutes(1);
 // An idle member looks this often. Link.look_ms and Link.upload_ms must announce a longer time.
-inline constexpr base::Duration kIdleLookInterval = std::chrono::seconds(2);
+inline constexpr base::Duration kIdlePollInterval = std::chrono::seconds(2);
 
 // The same history. Before format 7: the same cluster id, and a common directory.
-bool IsSameHistory(const Owner& a, const Owner& b);
+bool IsSameIncarnation(const Owner& a, const Owner& b);
 // The same history, and neither runs elsewhere on a copy of the other's disk.
 bool IsSameCluster(const Owner& a, const Owner& b);
 bool ShareADirectory(const Owner& a, const Owner& b);
-bool ShareASeat(const Owner& a, const Owner& b);
+bool ShareAnAdvertisedAddress(const Owner& a, const Owner& b);
 bool WasOwner(const Link& link, const Owner& cluster);
 
 // True if `cluster` has lost `timeline` to a restore on its addresses, and no operator has

@@ -107,10 +107,10 @@ class FolderStore final : public ObjectStore {
     return Run([idle](auto& files) { return files.DeleteDrafts(idle); });
   }
 
-  absl::StatusOr<uint64_t> Place() override {
-    const auto place = std::make_shared<absl::StatusOr<uint64_t>>();
-    RETURN_IF_ERROR(Run([place](auto& files) { return (*place = files.Place()).status(); }));
-    return *place;
+  absl::StatusOr<uint64_t> LocationId() override {
+    const auto location_id = std::make_shared<absl::StatusOr<uint64_t>>();
+    RETURN_IF_ERROR(Run([location_id](auto& files) { return (*location_id = files.LocationId()).status(); }));
+    return *location_id;
   }
 
   void Cancel() override { disk_.Stop(); }

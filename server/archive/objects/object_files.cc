@@ -75,7 +75,7 @@ absl::Status ObjectFiles::MakeRoot() const {
 // one.
 std::string ObjectFiles::FolderOfWriter() const { return PathOf("log"); }
 
-absl::StatusOr<uint64_t> ObjectFiles::Place() const {
+absl::StatusOr<uint64_t> ObjectFiles::LocationId() const {
   struct stat root = {};
   if (stat(root_.c_str(), &root) == 0) return root.st_ino;
   if (errno != ENOENT) return absl::ErrnoToStatus(errno, "stat " + root_);

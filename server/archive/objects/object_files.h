@@ -40,7 +40,7 @@ class ObjectFiles {
   // Also removes the folders that become empty.
   absl::Status Delete(const std::string& name) const;
   // The inode of the root, or 0. Hosts may mount a share at different paths.
-  absl::StatusOr<uint64_t> Place() const;
+  absl::StatusOr<uint64_t> LocationId() const;
 
  private:
   std::string PathOf(const std::string& name) const { return root_ + "/" + name; }

@@ -73,7 +73,7 @@ class ObjectStore {
 
   // A number that is equal on all hosts, and differs for a copy of the objects. It changes when a
   // share is mounted or unmounted. 0 for a folder that does not exist.
-  virtual absl::StatusOr<uint64_t> Place() = 0;
+  virtual absl::StatusOr<uint64_t> LocationId() = 0;
 
   // Ends all calls within a moment, and refuses later ones.
   virtual void Cancel() = 0;

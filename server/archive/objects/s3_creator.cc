@@ -28,17 +28,17 @@ constexpr WriteCondition kWriteConditions[] = {
 constexpr char kProbeName[] = "_conditional-write-check";
 constexpr char kProbeText[] = "Datum checks that this is not replaced.\n";
 // Google takes one write a second for a name. The pauses of these attempts outlast that.
-constexpr aws::Effort kRewriting = {7, aws::kBrief.patience, aws::kBrief.window};
+constexpr aws::RetryPolicy kRewriting = {7, aws::kBrief.patience, aws::kBrief.window};
 // Somebody may turn versioning on at any time.
 constexpr uint64_t kWritesPerProbe = 32;
 
 absl::Status PutIf(const WriteCondition& condition, aws::Bucket* bucket, const std::string& name,
-                   std::string_view bytes, const aws::Effort& effort) {
+                   std::string_view bytes, const aws::RetryPolicy& retry_policy) {
   const http_client::Request put = {
       .method = "PUT",
       .headers = {absl::StrCat(condition.header, ": ", condition.value)},
       .body = bytes};
-  return bucket->Send({name, {}, put, effort, condition.provider == aws::Provider::kGoogle})
+  return bucket->Send({name, {}, put, retry_policy, condition.provider == aws::Provider::kGoogle})
       .status();
 }
 

@@ -26,7 +26,7 @@ constexpr uint64_t kGoodProgressBytes = 1 << 20;
 class S3Store final : public ObjectStore {
  public:
   S3Store(const aws::Location& location, bool may_ask_instance)
-      : place_(base::Crc32c(location.identity + "/" + location.prefix)),
+      : location_id_(base::Crc32c(location.identity + "/" + location.prefix)),
         bucket_(location, may_ask_instance),
         creator_(&bucket_, location.provider) {}
 
@@ -83,7 +83,7 @@ class S3Store final : public ObjectStore {
     return aws::HasErrorCode(aborted, "NotImplemented") ? absl::OkStatus() : aborted;
   }
 
-  absl::StatusOr<uint64_t> Place() override { return place_; }
+  absl::StatusOr<uint64_t> LocationId() override { return location_id_; }
 
   void Cancel() override { bucket_.Cancel(); }
 
@@ -142,7 +142,7 @@ class S3Store final : public ObjectStore {
   // Errors: also OutOfRange if the object has no byte at `from`, or the server goes on after `end`.
   absl::Status ReadRange(const std::string& name, uint64_t from, uint64_t end,
                          const base::BytesSink& sink) {
-    aws::BucketCall call = {.name = name, .effort = from == 0 ? aws::kBrief : aws::kPatient};
+    aws::BucketCall call = {.name = name, .retry_policy = from == 0 ? aws::kBrief : aws::kPatient};
     // Servers take the numbers as signed, and a range cannot be empty.
     const std::string last = end > INT64_MAX ? "" : absl::StrCat(std::max<uint64_t>(end, 1) - 1);
     if (from > 0 || !last.empty()) {
@@ -177,7 +177,7 @@ class S3Store final : public ObjectStore {
     body += "</Delete>";
     aws::BucketCall call = {.query = {{"delete", ""}}, .request = {.method = "POST", .body = body}};
     // Many keys take the server a while.
-    if (names.size() > 1) call.effort.patience = aws::kPatient.patience;
+    if (names.size() > 1) call.retry_policy.patience = aws::kPatient.patience;
     pugi::xml_document answer;
     const auto result = bucket_.Ask(call, "DeleteResult", &answer);
     // Google may lack this call, and says so with various codes.
@@ -195,7 +195,7 @@ class S3Store final : public ObjectStore {
     return absl::OkStatus();
   }
 
-  const uint64_t place_;
+  const uint64_t location_id_;
   aws::Bucket bucket_;
   S3Creator creator_;
 };

@@ -22,14 +22,14 @@ constexpr size_t kPartsMax = 10'000;
 constexpr size_t kPartsPlanned = 8'000;
 constexpr size_t kEtagBytesMax = 256;
 // AbortIdleUploads makes up for a failure.
-constexpr aws::Effort kInPassing = {1, std::chrono::seconds(2), {}};
+constexpr aws::RetryPolicy kSingleAttempt = {1, std::chrono::seconds(2), {}};
 // S3 may take minutes to join the parts.
-constexpr aws::Effort kJoining = {aws::kPatient.attempts, std::chrono::minutes(10),
+constexpr aws::RetryPolicy kJoining = {aws::kPatient.attempts, std::chrono::minutes(10),
                                   aws::kPatient.window};
 
 absl::Status Abort(aws::Bucket* bucket, const std::string& name, const std::string& id,
-                   const aws::Effort& effort) {
-  return bucket->Send({name, {{"uploadId", id}}, {.method = "DELETE"}, effort}).status();
+                   const aws::RetryPolicy& retry_policy) {
+  return bucket->Send({name, {{"uploadId", id}}, {.method = "DELETE"}, retry_policy}).status();
 }
 
 class S3Upload final : public Upload {
@@ -42,7 +42,7 @@ class S3Upload final : public Upload {
   }
 
   ~S3Upload() override {
-    if (!id_.empty()) Abort(bucket_, name_, id_, kInPassing).IgnoreError();
+    if (!id_.empty()) Abort(bucket_, name_, id_, kSingleAttempt).IgnoreError();
   }
 
   absl::Status Add(std::string_view bytes) override {
@@ -71,8 +71,8 @@ class S3Upload final : public Upload {
     return aws::Named(bucket_->Describe(name_), absl::FailedPreconditionError(why));
   }
 
-  absl::StatusOr<http_client::Response> Put(http_client::Query query, const aws::Effort& effort) {
-    return bucket_->Send({name_, std::move(query), {.method = "PUT", .body = part_}, effort});
+  absl::StatusOr<http_client::Response> Put(http_client::Query query, const aws::RetryPolicy& retry_policy) {
+    return bucket_->Send({name_, std::move(query), {.method = "PUT", .body = part_}, retry_policy});
   }
 
   absl::Status Initiate() {

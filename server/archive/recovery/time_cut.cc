@@ -98,10 +98,10 @@ bool TimeCut::Confirm(const Manifest& backup, ObjectStore* store) {
   const absl::StatusOr<HashedLink> before = ReadLink(store, backup.first_link());
   if (before.ok() && store::GoesBack(before->link.end().time_ms(), backup.point().time_ms()))
     return false;
-  return Pass(backup.point().time_ms());
+  return NoteTime(backup.point().time_ms());
 }
 
-bool TimeCut::Pass(int64_t time_ms) {
+bool TimeCut::NoteTime(int64_t time_ms) {
   is_reached_ |= time_ms >= time_ms_;
   if (time_ms > time_ms_) {
     match_.after_ms = std::min(match_.after_ms, time_ms);
@@ -118,7 +118,7 @@ size_t TimeCut::Count(const Link& link, std::span<const raft::EntryRef> entries)
     const int64_t position = PositionOf(link.timeline(), entries[i]->index.value());
     const bool precedes = position <= stretch_.begin.position();
     const int64_t taken_at = precedes ? 0 : TimeOf(*entries[i]);
-    is_final_ = position > stretch_.end.position() || (taken_at != 0 && !Pass(taken_at));
+    is_final_ = position > stretch_.end.position() || (taken_at != 0 && !NoteTime(taken_at));
     if (is_final_) return count;
     if (precedes || taken_at != 0) count = i + 1;
   }
@@ -129,7 +129,7 @@ size_t TimeCut::Count(const Link& link, std::span<const raft::EntryRef> entries)
     return count;
   }
   is_final_ = link.end().time_ms() - store::kDisorderMsMax > time_ms_;
-  return Pass(link.end().time_ms()) ? entries.size() : count;
+  return NoteTime(link.end().time_ms()) ? entries.size() : count;
 }
 
 }  // namespace server::archive

@@ -49,7 +49,7 @@ class TimeCut {
  private:
   bool Precedes(const Manifest& backup) const;
   // Notes a time within the stretch. True if it is not after the target.
-  bool Pass(int64_t time_ms);
+  bool NoteTime(int64_t time_ms);
 
   int64_t time_ms_;
   store::Stretch stretch_;

@@ -44,9 +44,9 @@ absl::Status WithForceHint(const absl::Status& status) {
 }
 
 // What the silence of the primary leaves open, or nothing.
-std::string DoubtOf(const Chain& chain) {
+std::string PromotionWarning(const Chain& chain) {
   const Link& head = chain.head();
-  if (head.place() != 0 && head.place() != chain.place()) {
+  if (head.place() != 0 && head.place() != chain.location_id()) {
     return "the primary has written to another folder or bucket. If this archive is a copy, the "
            "primary is not fenced: stop the primary, and the job that copies";
   }
@@ -90,8 +90,8 @@ std::optional<base::Duration> Standby::Step() {
   const std::lock_guard lock(work_mutex_);
   if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
   absl::Status status;
-  if (parts_.clock->Now() >= look_due_) {
-    status = LookAtHead();
+  if (parts_.clock->Now() >= head_poll_due_) {
+    status = PollHead();
     status.Update(NoteProgress());
   }
   const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
@@ -118,12 +118,12 @@ std::optional<base::Duration> Standby::Step() {
 
 base::Duration Standby::PollPause() const {
   const base::Duration of_members = milliseconds(follower_.last().look_ms());
-  if (of_members > kIdleLookInterval) return std::min(of_members, kHeartbeatInterval);
-  return parts_.clock->Now() < written_at_ + kIdleAfter ? kPollPause : kIdleLookInterval / 2;
+  if (of_members > kIdlePollInterval) return std::min(of_members, kHeartbeatInterval);
+  return parts_.clock->Now() < written_at_ + kIdleAfter ? kPollPause : kIdlePollInterval / 2;
 }
 
 // The follower alone cannot tell a missing object from one that is still to come.
-absl::Status Standby::LookAtHead() {
+absl::Status Standby::PollHead() {
   RETURN_IF_ERROR(chain_.Refresh());
   const Link& head = chain_.head();
   if (head.archive_id() != state_.backup().archive_id()) {
@@ -137,7 +137,7 @@ absl::Status Standby::LookAtHead() {
   }
   RETURN_IF_ERROR(follower_.Realign(&chain_));
   follower_.Expect(head.number());
-  look_due_ = parts_.clock->Now() + std::min(kPollsPerHead * PollPause(), kHeartbeatInterval);
+  head_poll_due_ = parts_.clock->Now() + std::min(kPollsPerHead * PollPause(), kHeartbeatInterval);
   return absl::OkStatus();
 }
 
@@ -167,7 +167,7 @@ absl::Status Standby::Reload() {
   if (parts_.clock->Now() < reload_due_ || OwnsArchive()) return absl::OkStatus();
   Catalog catalog(store_.get());
   RETURN_IF_ERROR(catalog.Refresh());
-  reload_due_ = parts_.clock->Now() + kLookInterval;
+  reload_due_ = parts_.clock->Now() + kPollInterval;
   RETURN_IF_ERROR(chain_.Refresh());
   const auto found = std::find_if(
       catalog.backups().rbegin(), catalog.backups().rend(),
@@ -183,7 +183,7 @@ absl::Status Standby::Reload() {
   absl::Status staged = StageBackup(
       *parts_.config, store_.get(), newest, [this] { return promotion_waits_.load(); }, &state_);
   if (staged.ok()) parts_.restart();
-  reload_pause_ = std::clamp(2 * reload_pause_, kLookInterval, kReloadPauseMax);
+  reload_pause_ = std::clamp(2 * reload_pause_, kPollInterval, kReloadPauseMax);
   reload_due_ = parts_.clock->Now() + reload_pause_;
   return staged;
 }
@@ -236,7 +236,7 @@ absl::StatusOr<int64_t> Standby::FirstRevision(Answer answer) const {
 }
 
 absl::Status Standby::TakeArchive(bool force, std::string* warning) {
-  RETURN_IF_ERROR(force ? LookAtHead() : WithForceHint(LookAtHead()));
+  RETURN_IF_ERROR(force ? PollHead() : WithForceHint(PollHead()));
   absl::Status whole = CatchUp();
   if (OwnsArchive()) return absl::OkStatus();
   Answer answer = Answer::kNone;
@@ -251,7 +251,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   }
   if (parts_.storage->machine->lost()) return whole;
   if (!force) RETURN_IF_ERROR(WithForceHint(whole));
-  *warning = answer == Answer::kNone ? DoubtOf(chain_) : "";
+  *warning = answer == Answer::kNone ? PromotionWarning(chain_) : "";
   if (!whole.ok()) {
     absl::StrAppend(warning, warning->empty() ? "" : "; ",
                     "the archive has more than this server could take: ", whole.message());
@@ -265,7 +265,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   Link link = chain_.Next();
   BeginTimeline(self_, start, &link);
   link.set_writer(state_.member_id());
-  link.set_place(chain_.place());
+  link.set_place(chain_.location_id());
   return chain_.Append(std::move(link));
 }
 
@@ -295,7 +295,7 @@ void Standby::GiveUpIfSilent(base::Worker* done) {
   uint64_t seen = UINT64_MAX;
   for (base::TimePoint due; !done->StopsWithin(kPollPause);) {
     const std::lock_guard lock(mutex_);
-    if (const uint64_t progress = store_->signs() + last_.number();
+    if (const uint64_t progress = store_->activity() + last_.number();
         std::exchange(seen, progress) != progress)
       due = parts_.clock->Now() + kForcedPatience +
             2 * milliseconds(std::max<int64_t>(int64_t{last_.upload_ms()} - last_.look_ms(), 0));

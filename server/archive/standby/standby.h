@@ -56,7 +56,7 @@ class Standby final : public Role {
   // These require work_mutex_.
   base::Duration PollPause() const;
   absl::StatusOr<bool> Follow();
-  absl::Status LookAtHead();
+  absl::Status PollHead();
   absl::Status NoteProgress();
   absl::Status CatchUp();
   // Loads a backup that is beyond the place where the follower is stuck, if there is one.
@@ -84,7 +84,7 @@ class Standby final : public Role {
   Follower follower_;
   Chain chain_;
   Pin pin_;
-  base::TimePoint look_due_ = base::TimePoint::min();
+  base::TimePoint head_poll_due_ = base::TimePoint::min();
   base::Duration reload_pause_{};
   base::TimePoint reload_due_ = base::TimePoint::min();
   Attempts attempts_{"following the archive"};

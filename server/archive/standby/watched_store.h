@@ -23,7 +23,7 @@ class WatchedStore final : public ObjectStore {
   explicit WatchedStore(std::unique_ptr<ObjectStore> store) : store_(std::move(store)) {}
 
   // Grows with each answer, and with each piece of an object.
-  uint64_t signs() const { return signs_; }
+  uint64_t activity() const { return activity_; }
 
   absl::Status Create(const std::string& name, std::string bytes) override {
     return Counted(store_->Create(name, std::move(bytes)));
@@ -37,7 +37,7 @@ class WatchedStore final : public ObjectStore {
                                                  const std::string& after,
                                                  size_t count_max) override {
     auto listed = store_->List(folder, after, count_max);
-    signs_ += listed.ok() ? 1 : 0;
+    activity_ += listed.ok() ? 1 : 0;
     return listed;
   }
   absl::StatusOr<std::unique_ptr<Upload>> BeginUpload(const std::string& name,
@@ -50,17 +50,17 @@ class WatchedStore final : public ObjectStore {
   absl::Status DeleteUnfinished(base::Duration idle) override {
     return store_->DeleteUnfinished(idle);
   }
-  absl::StatusOr<uint64_t> Place() override { return store_->Place(); }
+  absl::StatusOr<uint64_t> LocationId() override { return store_->LocationId(); }
   void Cancel() override { store_->Cancel(); }
 
  private:
   absl::Status Counted(absl::Status status) {
-    if (!absl::IsUnavailable(status)) ++signs_;
+    if (!absl::IsUnavailable(status)) ++activity_;
     return status;
   }
 
   const std::unique_ptr<ObjectStore> store_;
-  std::atomic<uint64_t> signs_ = 0;
+  std::atomic<uint64_t> activity_ = 0;
 };
 
 }  // namespace server::archive

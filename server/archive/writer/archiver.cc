@@ -19,7 +19,7 @@
 namespace server::archive {
 namespace {
 
-using Turn = LogArchiver::Turn;
+using Urgency = LogArchiver::Urgency;
 
 // A start or a stop waits this long for the archive.
 constexpr base::Duration kBriefly = std::chrono::seconds(5);
@@ -40,7 +40,7 @@ absl::Status CheckConsent(const Link& head) {
 }  // namespace
 
 Archiver::Archiver(Parts parts, std::unique_ptr<ObjectStore> store)
-    : parts_(Completed(std::move(parts))),
+    : parts_(WithCallbacks(std::move(parts))),
       store_(std::move(store)),
       log_(parts_.source, parts_.records, store_.get(), parts_.interval, parts_.backups.window),
       backups_(parts_.backups, parts_.source, store_.get()),
@@ -48,7 +48,7 @@ Archiver::Archiver(Parts parts, std::unique_ptr<ObjectStore> store)
   parts_.keep_log_after(raft::Index{});
 }
 
-Archiver::Parts Archiver::Completed(Parts parts) {
+Archiver::Parts Archiver::WithCallbacks(Parts parts) {
   parts.source.wait = [this](base::Duration pause) { return !backup_worker_.StopsWithin(pause); };
   parts.backups.head = [this] {
     const std::lock_guard lock(mutex_);
@@ -71,9 +71,9 @@ void Archiver::Start() {
     const absl::Status read = verifier_.Step();
     LOG_IF(WARNING, !read.ok() && !absl::IsCancelled(read))
         << "archive not verified error=" << base::Quoted(read.message());
-    return kLookInterval;
+    return kPollInterval;
   });
-  has_looked_.get_future().wait_for(kBriefly);
+  has_polled_.get_future().wait_for(kBriefly);
 }
 
 void Archiver::Stop() {
@@ -89,14 +89,14 @@ void Archiver::Stop() {
 
 void Archiver::ArchiveLog() {
   std::unique_lock lock(log_mutex_);
-  log_attempts_.Note(Look());
-  has_looked_.set_value();
+  log_attempts_.Note(Poll());
+  has_polled_.set_value();
   for (bool stops = false; !stops;) {
-    const base::TimePoint due = parts_.gate->Now() + std::min(parts_.interval, kLookInterval);
-    const absl::StatusOr<bool> more = log_.Rests() ? false : StepLog(Turn::kWait);
+    const base::TimePoint due = parts_.gate->Now() + std::min(parts_.interval, kPollInterval);
+    const absl::StatusOr<bool> more = log_.MaySkipStep() ? false : StepLog(Urgency::kWhenDue);
     log_attempts_.Note(more.status());
     const store::KvMachine& machine = *parts_.source.machine;
-    if (absl::IsFailedPrecondition(more.status()) && log_.standing() == Standing::kFormerOwner &&
+    if (absl::IsFailedPrecondition(more.status()) && log_.relation() == Relation::kFormerOwner &&
         !machine.fenced()) {
       // Then the fence holds on all members, also without the archive. The next step tries again.
       if (SetFence(*parts_.gate, true).ok())
@@ -109,29 +109,29 @@ void Archiver::ArchiveLog() {
     stops = log_worker_.StopsWithin(std::max<base::Duration>(pause, std::chrono::milliseconds(1)));
     lock.lock();
   }
-  const absl::Status drained = log_.standing() == Standing::kOwner ? Drain() : absl::OkStatus();
+  const absl::Status drained = log_.relation() == Relation::kOwner ? Drain() : absl::OkStatus();
   LOG_IF(WARNING, !drained.ok()) << "last entries not archived error="
                                  << base::Quoted(drained.message());
   has_drained_.set_value();
 }
 
-absl::Status Archiver::Look() {
-  RETURN_IF_ERROR(log_.Look());
+absl::Status Archiver::Poll() {
+  RETURN_IF_ERROR(log_.Poll());
   ShareHead();
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> Archiver::StepLog(Turn turn) {
+absl::StatusOr<bool> Archiver::StepLog(Urgency urgency) {
   // The lag must count while the step hangs.
   UpdateLag();
-  absl::StatusOr<bool> more = log_.Step(turn);
+  absl::StatusOr<bool> more = log_.Step(urgency);
   ShareHead();
   return more;
 }
 
 void Archiver::ShareHead() {
-  const Standing standing = log_.standing();
-  parts_.set_superseded(standing == Standing::kFormerOwner);
+  const Relation relation = log_.relation();
+  parts_.set_superseded(relation == Relation::kFormerOwner);
   const bool is_owner = log_.CheckOwner().ok();
   consent_attempts_.Note(is_owner ? CheckConsent(log_.head()) : absl::OkStatus());
   // With the last archived entry, which CheckOwner compares.
@@ -145,7 +145,7 @@ absl::Status Archiver::Drain() {
   const base::TimePoint deadline = parts_.gate->Now() + kDrainPatience;
   while (log_.head().end().index() < applied) {
     const uint64_t before = log_.head().number();
-    RETURN_IF_ERROR(StepLog(Turn::kTake).status());
+    RETURN_IF_ERROR(StepLog(Urgency::kAtOnce).status());
     const bool goes_on = log_.head().number() != before || parts_.source.wait(kDrainPause);
     if (!goes_on || parts_.gate->Now() > deadline)
       return absl::DeadlineExceededError("the archive is still behind");
@@ -158,7 +158,7 @@ base::Duration Archiver::ArchiveBackups() {
   backup_attempts_.Note(stepped);
   // Each attempt flushes the state, and may upload most of it.
   backup_pause_ = std::clamp(stepped.ok() ? base::Duration::zero() : 2 * backup_pause_,
-                             kLookInterval, kBackupPauseMax);
+                             kPollInterval, kBackupPauseMax);
   const std::vector<Manifest>& all = backups_.backups();
   const std::lock_guard lock(mutex_);
   first_backup_ =
@@ -208,7 +208,7 @@ absl::Status Archiver::BackUp() {
   return absl::OkStatus();
 }
 
-SwitchResponse Archiver::Switched() const {
+SwitchResponse Archiver::MakeSwitchResponse() const {
   SwitchResponse response;
   response.set_timeline(log_.head().timeline());
   response.set_revision(log_.head().end().revision());
@@ -218,7 +218,7 @@ SwitchResponse Archiver::Switched() const {
 absl::StatusOr<SwitchResponse> Archiver::HandOver() {
   const std::lock_guard lock(log_mutex_);
   // What can fail is tried while the cluster still takes writes.
-  RETURN_IF_ERROR(Look());
+  RETURN_IF_ERROR(Poll());
   RETURN_IF_ERROR(log_.CheckOwner());
   RETURN_IF_ERROR(Drain());
   Catalog catalog(store_.get());
@@ -243,7 +243,7 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
                      ". The cluster may be fenced: repeat this, or run `datumctl archive claim`"));
   }
   LOG(WARNING) << "archive handed over revision=" << log_.head().end().revision();
-  return Switched();
+  return MakeSwitchResponse();
 }
 
 absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
@@ -257,8 +257,8 @@ absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
     return tried;
   });
   ShareHead();
-  if (!force || log_.standing() == Standing::kFormerOwner) RETURN_IF_ERROR(claimed);
-  SwitchResponse response = Switched();
+  if (!force || log_.relation() == Relation::kFormerOwner) RETURN_IF_ERROR(claimed);
+  SwitchResponse response = MakeSwitchResponse();
   if (!claimed.ok()) {
     response.clear_timeline();
     response.set_warning(

@@ -51,17 +51,17 @@ class Archiver final : public Role {
   absl::StatusOr<SwitchResponse> Promote(bool force) override;
 
  private:
-  Parts Completed(Parts parts);
+  Parts WithCallbacks(Parts parts);
   void ArchiveLog();
   base::Duration ArchiveBackups();
   base::Duration UpdateLag() const;
 
   // These require log_mutex_.
-  absl::Status Look();
-  absl::StatusOr<bool> StepLog(LogArchiver::Turn turn);
+  absl::Status Poll();
+  absl::StatusOr<bool> StepLog(LogArchiver::Urgency urgency);
   absl::Status Drain();
   void ShareHead();
-  SwitchResponse Switched() const;
+  SwitchResponse MakeSwitchResponse() const;
 
   const Parts parts_;
   const std::unique_ptr<ObjectStore> store_;
@@ -71,7 +71,7 @@ class Archiver final : public Role {
   LogArchiver log_;
   Attempts log_attempts_{"archiving"};
   Attempts consent_attempts_{"taking the archive"};
-  std::promise<void> has_looked_;
+  std::promise<void> has_polled_;
   std::promise<void> has_drained_;
   bool has_started_ = false;
 

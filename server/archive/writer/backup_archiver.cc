@@ -24,7 +24,7 @@ namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::minutes(5);
 // Lists are most of what an idle archive would cost.
-constexpr int kLooksPerIdleRound = 300;
+constexpr int kPollsPerIdleRound = 300;
 // Between two rounds, only the new log objects are listed. That finds an archive that was emptied.
 constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr base::Duration kLogPause = std::chrono::milliseconds(100);
@@ -48,7 +48,7 @@ bool BackupArchiver::IsRoundDue(const Link& head) const {
   base::Duration pause = kRoundInterval;
   if (head.end().revision() == round_revision_)
     pause = std::max<base::Duration>(
-        pause, kLooksPerIdleRound * std::chrono::milliseconds(head.look_ms()));
+        pause, kPollsPerIdleRound * std::chrono::milliseconds(head.look_ms()));
   if (const base::Duration window = WindowOf(head); window != base::Duration::zero())
     pause = std::min(pause, window / 2);
   return source_.clock->Now() >= round_at_ + std::min(pause, options_.interval / 2);

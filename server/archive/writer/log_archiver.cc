@@ -49,9 +49,9 @@ bool Leads(const raft::NodeStatus& node) { return node.leader == node.self; }
 
 }  // namespace
 
-Standing LogArchiver::standing() const { return StandingOf(head(), source_.ReadFacts().cluster); }
+Relation LogArchiver::relation() const { return RelationOf(head(), source_.ReadFacts().cluster); }
 
-absl::Status LogArchiver::CheckOwner() const { return CheckOwnership(head(), Gather()); }
+absl::Status LogArchiver::CheckOwner() const { return CheckOwnership(head(), GatherFacts()); }
 
 std::optional<uint32_t> LogArchiver::OwnCrc(raft::Index index) const {
   if (own_entry_.first == index) return own_entry_.second;
@@ -64,8 +64,8 @@ std::optional<uint32_t> LogArchiver::OwnCrc(raft::Index index) const {
   return CrcOf(*own->front());
 }
 
-LogArchiver::LogEnd LogArchiver::EndOf(Standing standing) const {
-  if (standing == Standing::kOwner) {
+LogArchiver::LogEnd LogArchiver::EndOf(Relation relation) const {
+  if (relation == Relation::kOwner) {
     return {head().timeline(), head().end(),
             head().has_entry_crc() ? std::optional(head().entry_crc()) : std::nullopt};
   }
@@ -74,7 +74,7 @@ LogArchiver::LogEnd LogArchiver::EndOf(Standing standing) const {
           unasked.has_silent_crc() ? std::optional(unasked.silent_crc()) : std::nullopt};
 }
 
-bool LogArchiver::Lacks(const LogEnd& end, bool is_current) const {
+bool LogArchiver::LacksEntryAt(const LogEnd& end, bool is_current) const {
   const auto& [timeline, point, crc] = end;
   const raft::Index index(point.index());
   // A leader has all entries that were committed up to its term.
@@ -92,15 +92,15 @@ bool LogArchiver::Lacks(const LogEnd& end, bool is_current) const {
   return own.has_value() ? own != crc : records_.HasFork(head(), timeline);
 }
 
-Facts LogArchiver::Gather(bool is_current) const {
+Facts LogArchiver::GatherFacts(bool is_current) const {
   Facts facts = source_.ReadFacts();
   facts.had_archive = records_.HadArchive(facts.ancestry);
   facts.has_seen_archive = owned_.number() != 0;
   if (owned_in_.second == source_.status().term) facts.timeline_of_term = owned_in_.first;
-  const Standing found = StandingOf(head(), facts.cluster);
-  if (found == Standing::kOwner || found == Standing::kSilentOwner) {
-    facts.has_forked = Lacks(EndOf(found), is_current);
-  } else if (found == Standing::kCopy) {
+  const Relation found = RelationOf(head(), facts.cluster);
+  if (found == Relation::kOwner || found == Relation::kSilentOwner) {
+    facts.has_forked = LacksEntryAt(EndOf(found), is_current);
+  } else if (found == Relation::kCopy) {
     facts.asker += facts.cluster.seat(0);
   } else if (head().has_unasked()) {
     // Such a timeline keeps the refusals of earlier ones, but a restore may be repeated.
@@ -109,82 +109,82 @@ Facts LogArchiver::Gather(bool is_current) const {
   return facts;
 }
 
-absl::Status LogArchiver::Look() {
+absl::Status LogArchiver::Poll() {
   RETURN_IF_ERROR(chain_.Refresh());
   // Without a window nothing expires, and the log must not wait for old manifests.
   notes_.See(head()).IgnoreError();
   return absl::OkStatus();
 }
 
-base::Duration LogArchiver::IdleLookInterval() const {
-  return std::max(kIdleLookInterval, interval_ / 3);
+base::Duration LogArchiver::IdlePollInterval() const {
+  return std::max(kIdlePollInterval, interval_ / 3);
 }
 
-bool LogArchiver::Rests() {
+bool LogArchiver::MaySkipStep() {
   const raft::NodeStatus node = source_.status();
   // An asker waits only for as long as the head tells it.
   base::Duration pause =
-      std::min(IdleLookInterval(), kIdleLookInterval + milliseconds(head().upload_ms()) * 3 / 2);
-  if (Leads(node) && pause <= kIdleLookInterval) pause /= 2;
+      std::min(IdlePollInterval(), kIdlePollInterval + milliseconds(head().upload_ms()) * 3 / 2);
+  if (Leads(node) && pause <= kIdlePollInterval) pause /= 2;
   const base::TimePoint now = source_.clock->Now();
   const absl::StatusOr<Point> applied = source_.Applied();
   // After a write, a cluster must learn at once that it is replaced.
-  const bool rests =
-      now < looked_at_ + (pause - kTickSlack) && node.leader == leader_ && !head().is_question() &&
+  const bool may_skip =
+      now < polled_at_ + (pause - kTickSlack) && node.leader == leader_ && !head().is_question() &&
       !source_.machine->fenced() && damaged_run_ != head().run_id() && applied.ok() &&
-      applied->revision() == head().end().revision() && !IsObjectDue(node, *applied, Turn::kWait);
-  if (rests) due_since_ = now;
-  return rests;
+      applied->revision() == head().end().revision() && !IsObjectDue(node, *applied, Urgency::kWhenDue);
+  if (may_skip) due_since_ = now;
+  return may_skip;
 }
 
-absl::StatusOr<bool> LogArchiver::Step(Turn turn) {
+absl::StatusOr<bool> LogArchiver::Step(Urgency urgency) {
   const base::TimePoint began = source_.clock->Now();
-  looked_at_ = base::TimePoint::min();
+  polled_at_ = base::TimePoint::min();
   leader_ = source_.status().leader;
   const uint64_t known = owned_.number();
   const raft::LogPosition applied = source_.machine->applied();
-  RETURN_IF_ERROR(Look());
+  RETURN_IF_ERROR(Poll());
   if (std::exchange(seen_, head().number()) != head().number())
     seen_at_ = due_since_ = source_.clock->Now();
   const uint64_t found = seen_;
-  const absl::Status advanced = Advance(turn);
+  const absl::Status advanced = Advance(urgency);
   // The interval counts from the next turn, even if that has no look.
   if (std::exchange(seen_, head().number()) != head().number()) {
-    seen_at_ = began + (interval_ > kLookInterval ? kLookInterval : base::Duration::zero());
+    seen_at_ = began + (interval_ > kPollInterval ? kPollInterval : base::Duration::zero());
     due_since_ = source_.clock->Now();
     notes_.See(head()).IgnoreError();
   }
-  const Facts facts = Gather();
+  const Facts facts = GatherFacts();
   const bool owns = CheckOwnership(head(), facts).ok();
   if (head().number() != 0) owned_ = owns ? head() : Link();
   if (owns) owned_in_ = {head().timeline(), applied.term};
   if (facts.has_forked) {
     // A deposed leader also lacks entries, so only a different entry is proof.
-    const LogEnd end = EndOf(StandingOf(head(), facts.cluster));
+    const LogEnd end = EndOf(RelationOf(head(), facts.cluster));
     if (applied.index.value() >= end.point.index())
       RETURN_IF_ERROR(records_.NoteFork(head(), end.timeline));
   }
   if (absl::IsAborted(advanced)) return true;
   RETURN_IF_ERROR(advanced);
   // A drain must add no entries.
-  if (owns && turn == Turn::kWait)
+  if (owns && urgency == Urgency::kWhenDue)
     RETURN_IF_ERROR(records_.Update(head(), facts, Leads(source_.status())));
   if (found != 0 && found < known) {
     return absl::DataLossError(absl::StrCat("the archive has lost its newest objects, ",
                                             LinkName(found + 1), " to ", LinkName(known)));
   }
-  if (owns) looked_at_ = began;
+  if (owns) polled_at_ = began;
   return head().number() != found && !head().end().has_live_bytes();
 }
 
-absl::Status LogArchiver::Advance(Turn turn) {
+absl::Status LogArchiver::Advance(Urgency urgency) {
   const raft::LogPosition applied = source_.machine->applied();
   if (source_.machine->lost() || applied.index == raft::Index{}) return absl::OkStatus();
   const raft::NodeStatus node = source_.status();
-  const Facts facts = Gather();
-  const Standing found = StandingOf(head(), facts.cluster);
+  const Facts facts = GatherFacts();
+  const Relation found = RelationOf(head(), facts.cluster);
   // An older state may not know the history, or the directories of the other members.
-  if (found != Standing::kOwner && found != Standing::kFormerOwner &&
+  if (found != Relation::kOwner && found != Relation::kFormerOwner &&
       (node.leader == raft::kNobody || applied.term != node.term)) {
     due_since_ = source_.clock->Now();
     return absl::OkStatus();
@@ -195,13 +195,13 @@ absl::Status LogArchiver::Advance(Turn turn) {
     ReplaceSilentOwner(HasConsentOf(link.unasked().silent(), facts), &link);
     RETURN_IF_ERROR(chain_.Append(std::move(link)));
   }
-  if (found == Standing::kOwner) return Continue(node, turn);
-  if (!Leads(node) && !HasWaited(found == Standing::kEmpty ? kFollowerPatience : kLongPatience))
+  if (found == Relation::kOwner) return Continue(node, urgency);
+  if (!Leads(node) && !HasWaited(found == Relation::kEmpty ? kFollowerPatience : kLongPatience))
     return absl::OkStatus();
   // Only a member that has reached the end of its old timeline can tell a fork.
-  if (found == Standing::kSilentOwner && applied.index.value() < EndOf(found).point.index())
+  if (found == Relation::kSilentOwner && applied.index.value() < EndOf(found).point.index())
     return absl::OkStatus();
-  if (found == Standing::kStranger && move == Move::kTakeBack) {
+  if (found == Relation::kUnrelated && move == Move::kTakeBack) {
     // A member that was paused may not know yet that its quorum is gone.
     RETURN_IF_ERROR(source_.mark_log());
     if (source_.machine->applied().term != node.term) return absl::OkStatus();
@@ -210,10 +210,10 @@ absl::Status LogArchiver::Advance(Turn turn) {
 }
 
 absl::Status LogArchiver::Claim(bool force) {
-  RETURN_IF_ERROR(Look());
+  RETURN_IF_ERROR(Poll());
   // Without the mark, a copy that is merely ahead would take the new timeline for its own.
   RETURN_IF_ERROR(source_.mark_log());
-  const Facts facts = Gather(/*is_current=*/true);
+  const Facts facts = GatherFacts(/*is_current=*/true);
   const Order order = force ? Order::kForcedClaim : Order::kClaim;
   ASSIGN_OR_RETURN(const Move move, Decide(head(), facts, order));
   if (move != Move::kConfirm) return Begin(move, facts, order);
@@ -228,30 +228,30 @@ absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
   Catalog catalog(store_);
   if (head().number() == 0) {
     RETURN_IF_ERROR(catalog.Refresh());
-    RETURN_IF_ERROR(Look());
+    RETURN_IF_ERROR(Poll());
   }
   ASSIGN_OR_RETURN(const auto recipients,
-                   source_.RecipientsFor(move == Move::kMend ? owned_ : head()));
-  if (move == Move::kAskAndTake || move == Move::kAskAndStandIn)
+                   source_.RecipientsFor(move == Move::kRecreate ? owned_ : head()));
+  if (move == Move::kAskAndTake || move == Move::kAskAndTakeProvisionally)
     RETURN_IF_ERROR(AskOwner(&chain_, facts.asker, source_.wait).status());
   if (head().timeline_id() != decided_on)
     return absl::AbortedError("another writer has begun a timeline");
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
-  Link link = move == Move::kMend ? NextOf({.link = owned_}) : chain_.Next();
+  Link link = move == Move::kRecreate ? NextOf({.link = owned_}) : chain_.Next();
   // The log was lost. New backups must sort after those that are left.
   for (const Manifest& left : catalog.backups()) {
     link.set_number(std::max(link.number(), left.last_link() + 1));
     link.set_timeline(std::max(link.timeline(), left.timeline()));
   }
   link.set_highest_revision(catalog.HighestRevision(link));
-  if (move == Move::kMend)
+  if (move == Move::kRecreate)
     return AppendGap(std::move(link), applied, absl::DataLossError("the archive is empty"));
-  if (move == Move::kAskAndStandIn) {
+  if (move == Move::kAskAndTakeProvisionally) {
     BeginProvisionalTimeline(facts.cluster, applied, &link);
     if (const Owner& silent = link.unasked().silent(); Replaces(facts, silent))
       ReplaceSilentOwner(HasConsentOf(silent, facts), &link);
   } else if (move == Move::kTakeBack) {
-    const bool is_silent = StandingOf(head(), facts.cluster) == Standing::kSilentOwner;
+    const bool is_silent = RelationOf(head(), facts.cluster) == Relation::kSilentOwner;
     TakeTimelineBack(facts.cluster,
                      is_silent ? link.unasked().silent_timeline() : facts.timeline_of_term, applied,
                      &link);
@@ -259,7 +259,7 @@ absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
     BeginTimeline(facts.cluster, applied, &link);
   }
   if (order != Order::kNone) ConfirmTimeline(&link);
-  Sign(&link);
+  FillWriterFields(&link);
   link.set_encrypted(!recipients.empty());
   RETURN_IF_ERROR(chain_.Append(std::move(link)));
   LOG(INFO) << "archive timeline begun timeline=" << head().timeline()
@@ -268,19 +268,19 @@ absl::Status LogArchiver::Begin(Move move, const Facts& facts, Order order) {
   return absl::OkStatus();
 }
 
-void LogArchiver::Sign(Link* link) {
+void LogArchiver::FillWriterFields(Link* link) {
   Owner cluster = source_.ReadFacts().cluster;
   // A learner does not know the flags of the voter.
   if (cluster.seat().empty() && cluster.sole_voter() == link->owner().sole_voter())
     *cluster.mutable_seat() = link->owner().seat();
   *link->mutable_owner() = std::move(cluster);
   link->set_writer(source_.member_id);
-  link->set_place(chain_.place());
+  link->set_place(chain_.location_id());
   notes_.Fill(link);
-  link->set_look_ms(static_cast<uint32_t>(IdleLookInterval() / milliseconds(1)));
+  link->set_look_ms(static_cast<uint32_t>(IdlePollInterval() / milliseconds(1)));
   // Askers of all releases wait for twice this time.
   link->set_upload_ms(static_cast<uint32_t>(
-      (upload_time_ + (IdleLookInterval() - kIdleLookInterval) * 2 / 3) / milliseconds(1)));
+      (upload_time_ + (IdlePollInterval() - kIdlePollInterval) * 2 / 3) / milliseconds(1)));
   if (link->run_start() != link->number()) return;
   link->mutable_end()->set_mark(MarkOf(*source_.machine, link->end().index()));
   if (const auto crc = OwnCrc(raft::Index(link->end().index()))) link->set_entry_crc(*crc);
@@ -302,22 +302,22 @@ absl::Status LogArchiver::AnswerQuestion(const raft::NodeStatus& node, const Poi
   return chain_.Append(std::move(answer));
 }
 
-bool LogArchiver::IsObjectDue(const raft::NodeStatus& node, const Point& applied, Turn turn) const {
+bool LogArchiver::IsObjectDue(const raft::NodeStatus& node, const Point& applied, Urgency urgency) const {
   const base::TimePoint now = source_.clock->Now();
   const Point& end = head().end();
   // The first full backup waits for the log, and a new owner writes records of its own.
   const bool is_setting_up =
       head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
   const bool entries_are_due = applied.index() > end.index() &&
-                               (turn == Turn::kTake || !end.has_live_bytes() || is_setting_up ||
-                                seen_at_ + interval_ <= now + kLookInterval);
-  const bool sign_is_due =
+                               (urgency == Urgency::kAtOnce || !end.has_live_bytes() || is_setting_up ||
+                                seen_at_ + interval_ <= now + kPollInterval);
+  const bool heartbeat_is_due =
       node.leader != raft::kNobody &&
-      (chain_.is_broken() || notes_.has_news() || seen_at_ + kHeartbeatInterval <= now);
-  return entries_are_due || sign_is_due;
+      (chain_.is_broken() || notes_.has_pending_report() || seen_at_ + kHeartbeatInterval <= now);
+  return entries_are_due || heartbeat_is_due;
 }
 
-absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
+absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Urgency urgency) {
   const bool has_leader = node.leader != raft::kNobody;
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
   if (head().is_question() && !chain_.is_broken()) {
@@ -329,17 +329,17 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Turn turn) {
   const Point& end = head().end();
   if (applied.index() < end.index()) return absl::OkStatus();
   // The member may have applied the archive's last index only after the decision.
-  if (Lacks(EndOf(Standing::kOwner), /*is_current=*/false)) return CheckOwner();
+  if (LacksEntryAt(EndOf(Relation::kOwner), /*is_current=*/false)) return CheckOwner();
   if (damaged_run_ == head().run_id())
     return AppendGap(chain_.Next(), applied, absl::DataLossError("the archive has lost an object"));
   const base::TimePoint now = source_.clock->Now();
   const bool has_backlog = !end.has_live_bytes();
-  if (!IsObjectDue(node, applied, turn)) {
+  if (!IsObjectDue(node, applied, urgency)) {
     due_since_ = now;
     return absl::OkStatus();
   }
-  const bool is_on_duty = turn == Turn::kTake || Leads(node) || !has_leader ||
-                          head().writer() == source_.member_id || notes_.has_news();
+  const bool is_on_duty = urgency == Urgency::kAtOnce || Leads(node) || !has_leader ||
+                          head().writer() == source_.member_id || notes_.has_pending_report();
   if (!is_on_duty && !HasWaited(has_backlog ? kLongPatience : kFollowerPatience))
     return absl::OkStatus();
 
@@ -378,7 +378,7 @@ absl::StatusOr<std::vector<raft::EntryRef>> LogArchiver::ReadEntries(const Point
 absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::EntryRef> entries) {
   ASSIGN_OR_RETURN(const auto recipients, source_.RecipientsFor(head()));
   Link link = chain_.Next();
-  Sign(&link);
+  FillWriterFields(&link);
   link.set_encrypted(!recipients.empty());
   link.set_handed_over(head().handed_over() && source_.machine->fenced());
   link.set_entries(entries.size());
@@ -406,7 +406,7 @@ absl::Status LogArchiver::Append(const Point& applied, std::span<const raft::Ent
 absl::Status LogArchiver::AppendGap(Link link, const Point& applied, const absl::Status& cause) {
   const int64_t after_revision = link.end().revision();
   BeginRun(applied, &link);
-  Sign(&link);
+  FillWriterFields(&link);
   link.set_gaps(link.gaps() + 1);
   RETURN_IF_ERROR(chain_.Append(std::move(link)));
   LOG(ERROR) << "archive has a gap after_revision=" << after_revision

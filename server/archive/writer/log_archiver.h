@@ -27,7 +27,7 @@ namespace server::archive {
 
 class LogArchiver {
  public:
-  enum class Turn { kWait, kTake };
+  enum class Urgency { kWhenDue, kAtOnce };
 
   LogArchiver(Source source, RecordsOptions records, ObjectStore* store, base::Duration interval,
               base::Duration window)
@@ -39,15 +39,15 @@ class LogArchiver {
         notes_(window, store, source_.clock) {}
 
   // Reads the head.
-  absl::Status Look();
+  absl::Status Poll();
   const Link& head() const { return chain_.head(); }
-  Standing standing() const;
+  Relation relation() const;
 
   // Looks, and appends one object if that is due. True if the next step must not wait.
-  absl::StatusOr<bool> Step(Turn turn);
+  absl::StatusOr<bool> Step(Urgency urgency);
 
   // True if a step can be left out, because the cluster is idle and the last look is recent.
-  bool Rests();
+  bool MaySkipStep();
   UpkeepNotes& notes() { return notes_; }
   // The archive has lost an object of that run, so the next step notes a gap. Threads: any.
   void EndRun(uint64_t run_id) { damaged_run_ = run_id; }
@@ -63,24 +63,24 @@ class LogArchiver {
 
  private:
   // `is_current`: this member has applied all that was committed before the last look.
-  Facts Gather(bool is_current = false) const;
+  Facts GatherFacts(bool is_current = false) const;
   // Where the log of the owner, or of the silent owner, ends in the archive.
   struct LogEnd {
     uint32_t timeline = 0;
     Point point;
     std::optional<uint32_t> crc;
   };
-  LogEnd EndOf(Standing standing) const;
-  bool Lacks(const LogEnd& end, bool is_current) const;
+  LogEnd EndOf(Relation relation) const;
+  bool LacksEntryAt(const LogEnd& end, bool is_current) const;
 
-  absl::Status Advance(Turn turn);
+  absl::Status Advance(Urgency urgency);
   absl::Status Begin(Move move, const Facts& facts, Order order);
   absl::Status AnswerQuestion(const raft::NodeStatus& node, const Point& applied);
   // Names this member as the writer of the next object, which ends at an applied entry.
-  void Sign(Link* link);
-  base::Duration IdleLookInterval() const;
-  bool IsObjectDue(const raft::NodeStatus& node, const Point& applied, Turn turn) const;
-  absl::Status Continue(const raft::NodeStatus& node, Turn turn);
+  void FillWriterFields(Link* link);
+  base::Duration IdlePollInterval() const;
+  bool IsObjectDue(const raft::NodeStatus& node, const Point& applied, Urgency urgency) const;
+  absl::Status Continue(const raft::NodeStatus& node, Urgency urgency);
   absl::Status Append(const Point& applied, std::span<const raft::EntryRef> entries);
   absl::Status AppendGap(Link link, const Point& applied, const absl::Status& cause);
 
@@ -113,7 +113,7 @@ class LogArchiver {
   base::TimePoint seen_at_;
   base::TimePoint due_since_;
   // The beginning of the last step, if that has found all in order, and the leader of then.
-  base::TimePoint looked_at_ = base::TimePoint::min();
+  base::TimePoint polled_at_ = base::TimePoint::min();
   raft::NodeId leader_;
 };
 

@@ -19,34 +19,34 @@ absl::Status Refusal(const Parts&... parts) {
 absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
   // A cluster asks once. Otherwise a trial restore would step in at each hiccup of the owner.
   const bool may_ask = !WasRefused(head, facts.asker);
-  switch (StandingOf(head, facts.cluster)) {
-    case Standing::kEmpty:
-      if (facts.has_seen_archive) return Move::kMend;
+  switch (RelationOf(head, facts.cluster)) {
+    case Relation::kEmpty:
+      if (facts.has_seen_archive) return Move::kRecreate;
       if (!facts.had_archive) return Move::kTake;
       break;
-    case Standing::kOwner:
+    case Relation::kOwner:
       if (facts.has_forked) break;
       // A cluster from --restore-from gets its members one by one.
       return IsProvisional(head) && !head.is_question() && Replaces(facts, head.unasked().silent())
                  ? Move::kReplace
                  : Move::kContinue;
-    case Standing::kSilentOwner:
+    case Relation::kSilentOwner:
       // After a hand-over, this cluster has nothing more to archive.
       if (!facts.has_forked && !facts.is_fenced) return Move::kTakeBack;
       break;
-    case Standing::kCopy:
-      if (may_ask) return Move::kAskAndStandIn;
+    case Relation::kCopy:
+      if (may_ask) return Move::kAskAndTakeProvisionally;
       break;
-    case Standing::kStranger:
+    case Relation::kUnrelated:
       // One leader has led all the time, so the restore cannot have had this cluster's addresses.
       // Old disks that are put back begin a new term.
       if (!facts.is_fenced && WasDisplaced(head, facts.cluster, facts.timeline_of_term))
         return Move::kTakeBack;
       if (facts.lineage.timeline_id() != head.timeline_id()) break;
       if (facts.lineage.forced()) return Move::kTake;
-      if (may_ask) return Move::kAskAndStandIn;
+      if (may_ask) return Move::kAskAndTakeProvisionally;
       break;
-    case Standing::kFormerOwner:
+    case Relation::kFormerOwner:
       break;
   }
   return CheckOwnership(head, facts);
@@ -61,7 +61,7 @@ bool HasConsentOf(const Owner& owner, const Facts& facts) {
 // A copied disk has the owner's member list and history too, so neither is enough.
 bool Replaces(const Facts& facts, const Owner& owner) {
   const Owner& cluster = facts.cluster;
-  if (IsSameHistory(cluster, owner) || ShareADirectory(cluster, owner)) return false;
+  if (IsSameIncarnation(cluster, owner) || ShareADirectory(cluster, owner)) return false;
   // Release 0.3 notes no addresses, but a cluster id is a hash of them.
   if (owner.voters().empty())
     return cluster.cluster_id() == owner.cluster_id() &&
@@ -73,21 +73,21 @@ bool Replaces(const Facts& facts, const Owner& owner) {
   const bool has_only_defaults =
       owner.sole_voter() != 0 && owner.seat().empty() && cluster.seat().empty();
   return HasConsentOf(owner, facts) &&
-         (taken > 0 || ShareASeat(cluster, owner) || has_only_defaults);
+         (taken > 0 || ShareAnAdvertisedAddress(cluster, owner) || has_only_defaults);
 }
 
-Standing StandingOf(const Link& head, const Owner& cluster) {
-  if (head.number() == 0) return Standing::kEmpty;
-  if (IsSameCluster(head.owner(), cluster)) return Standing::kOwner;
+Relation RelationOf(const Link& head, const Owner& cluster) {
+  if (head.number() == 0) return Relation::kEmpty;
+  if (IsSameCluster(head.owner(), cluster)) return Relation::kOwner;
   if (IsProvisional(head) && IsSameCluster(head.unasked().silent(), cluster))
-    return Standing::kSilentOwner;
-  if (IsSameHistory(head.owner(), cluster)) return Standing::kCopy;
-  return WasOwner(head, cluster) ? Standing::kFormerOwner : Standing::kStranger;
+    return Relation::kSilentOwner;
+  if (IsSameIncarnation(head.owner(), cluster)) return Relation::kCopy;
+  return WasOwner(head, cluster) ? Relation::kFormerOwner : Relation::kUnrelated;
 }
 
 absl::Status CheckOwnership(const Link& head, const Facts& facts) {
   if (facts.has_forked) {
-    const bool is_silent = StandingOf(head, facts.cluster) == Standing::kSilentOwner;
+    const bool is_silent = RelationOf(head, facts.cluster) == Relation::kSilentOwner;
     return Refusal("the archive has entries that this cluster lacks, up to ",
                    MomentText(is_silent ? head.unasked().silent_end() : head.end()),
                    ". If this cluster's disks have gone back, save its new writes with `datumctl "
@@ -97,26 +97,26 @@ absl::Status CheckOwnership(const Link& head, const Facts& facts) {
                    "--archive-url. `datumctl archive claim --force` goes on without those entries");
   }
   const std::string owner = base::Hex(head.owner().cluster_id());
-  switch (StandingOf(head, facts.cluster)) {
-    case Standing::kEmpty:
+  switch (RelationOf(head, facts.cluster)) {
+    case Relation::kEmpty:
       if (!facts.had_archive) return Refusal("the archive is empty");
       return Refusal(
           "the archive is empty, but this cluster had one, and a standby may have taken over "
           "there. Check the URL and the mount. If the archive is lost, `datumctl archive claim` "
           "begins another");
-    case Standing::kSilentOwner:
+    case Relation::kSilentOwner:
       return Refusal("cluster ", owner, " has begun the provisional timeline ", head.timeline(),
                      ". `datumctl archive claim` ends it");
-    case Standing::kFormerOwner:
+    case Relation::kFormerOwner:
       return Refusal("cluster ", owner, " has begun timeline ", head.timeline(),
                      ", so this one takes no writes");
-    case Standing::kCopy:
+    case Relation::kCopy:
       return Refusal(
           "the archive belongs to this member at other addresses, as if one of them came from "
           "copied "
           "disks. Give the copy another --archive-url. If this cluster has the right data, run "
           "`datumctl archive claim`");
-    case Standing::kStranger: {
+    case Relation::kUnrelated: {
       const bool descends =
           std::ranges::count(head.owner().ancestors(), facts.cluster.history()) > 0;
       return Refusal("the archive belongs to another cluster (", owner,
@@ -125,7 +125,7 @@ absl::Status CheckOwnership(const Link& head, const Facts& facts) {
                      "this cluster has, "
                      "run `datumctl archive claim`. If both must go on, use another --archive-url");
     }
-    case Standing::kOwner:
+    case Relation::kOwner:
       break;
   }
   return absl::OkStatus();
@@ -135,11 +135,11 @@ absl::StatusOr<Move> Decide(const Link& head, const Facts& facts, Order order) {
   if (order == Order::kNone) return DecideAlone(head, facts);
   absl::Status owns = CheckOwnership(head, facts);
   if (owns.ok()) return Move::kConfirm;
-  const Standing standing = StandingOf(head, facts.cluster);
-  if (standing == Standing::kSilentOwner && !facts.has_forked) return Move::kTakeBack;
-  if (order == Order::kForcedClaim || standing == Standing::kEmpty) return Move::kTake;
+  const Relation relation = RelationOf(head, facts.cluster);
+  if (relation == Relation::kSilentOwner && !facts.has_forked) return Move::kTakeBack;
+  if (order == Order::kForcedClaim || relation == Relation::kEmpty) return Move::kTake;
   if (facts.has_forked) return owns;
-  if (standing == Standing::kFormerOwner) {
+  if (relation == Relation::kFormerOwner) {
     return Refusal(
         owns.message(),
         ". To switch back, keep this directory, and start a standby on another one. "

@@ -15,7 +15,7 @@
 
 namespace server::archive {
 
-enum class Standing {
+enum class Relation {
   kEmpty,
   kOwner,
   // Another cluster has begun a provisional timeline while this one did not answer.
@@ -24,7 +24,7 @@ enum class Standing {
   kFormerOwner,
   // It has the owner's history, but other addresses.
   kCopy,
-  kStranger,
+  kUnrelated,
 };
 
 // What `datumctl archive claim` has asked for.
@@ -51,7 +51,7 @@ struct Facts {
 enum class Move {
   kContinue,
   // Goes on after a gap, in an archive that has vanished.
-  kMend,
+  kRecreate,
   kConfirm,
   // Calls ReplaceSilentOwner.
   kReplace,
@@ -59,7 +59,7 @@ enum class Move {
   kTake,
   kTakeBack,
   kAskAndTake,
-  kAskAndStandIn,
+  kAskAndTakeProvisionally,
 };
 
 // True if the members of `owner` have run the restore that has made this cluster.
@@ -69,7 +69,7 @@ bool HasConsentOf(const Owner& owner, const Facts& facts);
 // quorum, or on one of them with its consent.
 bool Replaces(const Facts& facts, const Owner& owner);
 
-Standing StandingOf(const Link& head, const Owner& cluster);
+Relation RelationOf(const Link& head, const Owner& cluster);
 
 // FailedPrecondition with advice, unless the archive has a beginning of this cluster's log.
 absl::Status CheckOwnership(const Link& head, const Facts& facts);

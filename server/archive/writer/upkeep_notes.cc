@@ -63,7 +63,7 @@ void UpkeepNotes::Report(datum::archive::Verification verification) {
   report_ = std::move(verification);
 }
 
-bool UpkeepNotes::has_news() const {
+bool UpkeepNotes::has_pending_report() const {
   const std::lock_guard lock(mutex_);
   return report_.has_value();
 }

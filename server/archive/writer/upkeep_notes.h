@@ -30,7 +30,7 @@ class UpkeepNotes {
 
   void Report(datum::archive::Verification verification);
   // True if an object is due, because the archive lacks a report.
-  bool has_news() const;
+  bool has_pending_report() const;
 
  private:
   const int64_t flag_ms_;

@@ -28,7 +28,7 @@ bool Verifier::IsDue(const Link& head) {
   const base::TimePoint now = source_.clock->Now();
   if (std::exchange(seen_, head.number()) != head.number()) seen_at_ = now;
   if (options_.interval == base::Duration::zero() || head.writer() != source_.member_id ||
-      now < rested_at_)
+      now < pause_ends_at_)
     return false;
   const base::Duration age =
       std::chrono::milliseconds(head.elapsed_ms() - head.verification().elapsed_ms()) +
@@ -53,7 +53,7 @@ absl::Status Verifier::Step() {
                : absl::CancelledError("the server stops");
   };
   absl::StatusOr<Survey> survey = VerifyArchive(store_, {}, base::IgnoreProgress, pay);
-  rested_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
+  pause_ends_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
   RETURN_IF_ERROR(survey.status());
   // Refused credentials are no damage.
   if (std::ranges::any_of(survey->faults, absl::IsPermissionDenied))

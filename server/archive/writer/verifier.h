@@ -46,7 +46,7 @@ class Verifier {
   ObjectStore* const store_;
   uint64_t seen_ = 0;
   base::TimePoint seen_at_;
-  base::TimePoint rested_at_ = base::TimePoint::min();
+  base::TimePoint pause_ends_at_ = base::TimePoint::min();
 };
 
 }  // namespace server::archive

@@ -73,8 +73,8 @@ absl::Status Describe(const rpc::Call& call, const Callers& callers, const store
   const std::string_view text = TokenIn(call).value_or("");
   const std::optional<WebToken> token = WebToken::Parse(text);
   // Also while authentication is off, so that an operator can try the mapping first.
-  if (const auto verdict = verifier.Verify(text); verdict && token) {
-    ASSIGN_OR_RETURN(const auto verified, *verdict);
+  if (const auto result = verifier.Verify(text); result && token) {
+    ASSIGN_OR_RETURN(const auto verified, *result);
     if (caller.ok()) caller = verified->caller;
     response->set_subject(token->subject());
     for (const std::string& group : token->GroupsFor(verified->issuer->settings()))

@@ -24,11 +24,11 @@ void StreamExpiry::Follow(MethodRegistry* registry) {
 
 void StreamExpiry::Add(const std::shared_ptr<rpc::Stream>& stream) {
   const auto text = TokenIn(*stream);
-  const auto verdict = text ? verifier_->Verify(*text) : std::nullopt;
-  if (!verdict) return;
+  const auto result = text ? verifier_->Verify(*text) : std::nullopt;
+  if (!result) return;
   // Also with a refused token: a stream of watches stays open then, and the token may become valid.
   std::lock_guard lock(mutex_);
-  added_.push_back({stream, verdict->value_or(nullptr)});
+  added_.push_back({stream, result->value_or(nullptr)});
 }
 
 void StreamExpiry::EndInvalid(bool auth_enabled) {
@@ -41,11 +41,11 @@ void StreamExpiry::EndInvalid(bool auth_enabled) {
     if (stream == nullptr || !auth_enabled) continue;
     if (one.token != nullptr && verifier_->IsCurrent(*one.token)) continue;
     // Add has seen that the stream has a token of an issuer.
-    const Verifier::Verdict verdict = verifier_->Verify(TokenIn(*stream).value()).value();
-    if (verdict.ok()) {
-      one.token = *verdict;
+    const Verifier::Result result = verifier_->Verify(TokenIn(*stream).value()).value();
+    if (result.ok()) {
+      one.token = *result;
     } else {
-      stream->Abort(verdict.status());
+      stream->Abort(result.status());
       one.stream.reset();
     }
   }

@@ -23,18 +23,18 @@ Verifier::Verifier(const Settings& settings, const std::string& folder,
     issuers_.push_back(std::make_unique<Issuer>(issuer, folder + "/issuer-" + issuer.name));
 }
 
-std::optional<Verifier::Verdict> Verifier::Verify(std::string_view text) const {
+std::optional<Verifier::Result> Verifier::Verify(std::string_view text) const {
   if (text.size() > kWebTokenBytesMax) {
     return TokenRefusal(absl::StrCat("the token has more than ", kWebTokenBytesMax, " bytes"));
   }
   base::Sha256 hasher;
   hasher.Add(text);
   const std::string hash = hasher.Finish();
-  if (auto recalled = Recall(hash); recalled != nullptr && IsCurrent(*recalled)) return recalled;
+  if (auto cached = FindCached(hash); cached != nullptr && IsCurrent(*cached)) return cached;
 
   const std::optional<WebToken> token = WebToken::Parse(text);
   if (!token) return std::nullopt;
-  std::optional<Verdict> refusal;
+  std::optional<Result> refusal;
   bool has_met_key = false;
   for (const Issuer* issuer : IssuersOf(*token)) {
     const Issuer::Known known = issuer->known();
@@ -61,10 +61,10 @@ bool Verifier::IsCurrent(const VerifiedToken& token) const {
 }
 
 std::optional<absl::StatusOr<store::Caller>> Verifier::CallerOf(std::string_view text) const {
-  const std::optional<Verdict> verdict = Verify(text);
-  if (!verdict) return std::nullopt;
-  if (!verdict->ok()) return verdict->status();
-  return (**verdict)->caller;
+  const std::optional<Result> result = Verify(text);
+  if (!result) return std::nullopt;
+  if (!result->ok()) return result->status();
+  return (**result)->caller;
 }
 
 void Verifier::FetchKey(std::string_view text, std::function<void()> done) const {
@@ -103,7 +103,7 @@ std::vector<Issuer*> Verifier::IssuersToAsk(std::string_view text) const {
   return lacking;
 }
 
-std::shared_ptr<const VerifiedToken> Verifier::Recall(const std::string& hash) const {
+std::shared_ptr<const VerifiedToken> Verifier::FindCached(const std::string& hash) const {
   std::lock_guard lock(mutex_);
   const auto found = verified_.find(hash);
   return found == verified_.end() ? nullptr : found->second;

@@ -34,14 +34,14 @@ struct VerifiedToken {
 
 class Verifier final : public OutsideTokens {
  public:
-  using Verdict = absl::StatusOr<std::shared_ptr<const VerifiedToken>>;
+  using Result = absl::StatusOr<std::shared_ptr<const VerifiedToken>>;
 
   // The issuers keep their keys in `folder`.
   Verifier(const Settings& settings, const std::string& folder,
            std::function<int64_t()> unix_seconds);
 
   // Like CallerOf.
-  std::optional<Verdict> Verify(std::string_view text) const;
+  std::optional<Result> Verify(std::string_view text) const;
   // False if the token must be verified again.
   bool IsCurrent(const VerifiedToken& token) const;
 
@@ -56,7 +56,7 @@ class Verifier final : public OutsideTokens {
   // The entries with the token's issuer and audience, or else the first one with its issuer.
   std::vector<Issuer*> IssuersOf(const WebToken& token) const;
   std::vector<Issuer*> IssuersToAsk(std::string_view text) const;
-  std::shared_ptr<const VerifiedToken> Recall(const std::string& hash) const;
+  std::shared_ptr<const VerifiedToken> FindCached(const std::string& hash) const;
 
   const std::function<int64_t()> unix_seconds_;
   std::vector<std::unique_ptr<Issuer>> issuers_;

@@ -104,18 +104,18 @@ absl::Status CheckParty(const Json& claims, const IssuerSettings& issuer) {
   };
   const std::string party = PartyOf(claims);
   if (has(issuer.login_clients, party) || has(issuer.parties, party)) return absl::OkStatus();
-  std::string stranger = party;
+  std::string other_party = party;
   for (const std::string& audience : TextsIn(FieldOf(claims, "aud"))) {
     if (!has(issuer.audiences, audience)) {
-      if (stranger.empty() && !has(issuer.parties, audience)) stranger = audience;
+      if (other_party.empty() && !has(issuer.parties, audience)) other_party = audience;
     } else if (issuer.parties.empty() && !has(issuer.login_clients, audience)) {
       return absl::OkStatus();
     }
   }
-  if (stranger.empty() ||
+  if (other_party.empty() ||
       (issuer.parties.empty() && !party.empty() && IsOwnAccountOf(party, claims)))
     return absl::OkStatus();
-  return TokenRefusal("the token was given to \"" + Excerpt(stranger) +
+  return TokenRefusal("the token was given to \"" + Excerpt(other_party) +
                       "\", which is not among the parties of " + issuer.name);
 }
 

@@ -77,7 +77,7 @@ http_client::Request Bucket::RequestOf(const std::string& url, const BucketCall&
     request.headers.push_back(
         absl::StrCat("Content-Type: application/", is_xml ? "xml" : "octet-stream"));
   }
-  request.patience = call.effort.patience;
+  request.patience = call.retry_policy.patience;
   request.response_bytes_max = kAnswerBytesMax;
   return request;
 }
@@ -122,7 +122,7 @@ absl::StatusOr<http_client::Response> Bucket::SendTo(const std::string& url, con
       return call.request.take(status, bytes);
     };
   }
-  const base::TimePoint end = clock_.Now() + call.effort.window;
+  const base::TimePoint end = clock_.Now() + call.retry_policy.window;
   base::Duration pause = kFirstPause;
   bool was_denied = false;
   for (int attempt = 1;; ++attempt) {
@@ -136,7 +136,7 @@ absl::StatusOr<http_client::Response> Bucket::SendTo(const std::string& url, con
     const bool may_work =
         absl::IsUnavailable(response.status()) ||
         (MayBlameCredentials(response.status()) && !std::exchange(was_denied, true));
-    if (!may_work || *has_taken || attempt == call.effort.attempts || clock_.Now() > end) {
+    if (!may_work || *has_taken || attempt == call.retry_policy.attempts || clock_.Now() > end) {
       return Named(absl::StrCat(request.method, " ", Describe(call.name)), response.status());
     }
     RETURN_IF_ERROR(http_.Pause(Jittered(pause)));

@@ -22,7 +22,7 @@
 
 namespace server::aws {
 
-struct Effort {
+struct RetryPolicy {
   int attempts;
   // Of one attempt (http_client::Request).
   base::Duration patience;
@@ -31,9 +31,9 @@ struct Effort {
 };
 
 // For a call that its caller can repeat cheaply.
-inline constexpr Effort kBrief = {4, std::chrono::seconds(10), std::chrono::seconds(15)};
+inline constexpr RetryPolicy kBrief = {4, std::chrono::seconds(10), std::chrono::seconds(15)};
 // For a step whose failure would waste a long transfer.
-inline constexpr Effort kPatient = {18, std::chrono::minutes(1), std::chrono::minutes(3)};
+inline constexpr RetryPolicy kPatient = {18, std::chrono::minutes(1), std::chrono::minutes(3)};
 
 struct BucketCall {
   // Below the prefix. Empty: the call is for the bucket.
@@ -41,7 +41,7 @@ struct BucketCall {
   http_client::Query query;
   // The bucket sets its URL, its signature and its limits.
   http_client::Request request;
-  Effort effort = kBrief;
+  RetryPolicy retry_policy = kBrief;
   // Google refuses its own headers beside those of AWS's signature.
   bool signs_for_google = false;
 };

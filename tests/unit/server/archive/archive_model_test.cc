@@ -110,7 +110,7 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
     bool overtakes = random_.Below(4) == 0;
     world_.store.before_write = [&] {
       if (std::exchange(overtakes, false))
-        cluster_[(which + 1) % 3].log->Step(LogArchiver::Turn::kTake).IgnoreError();
+        cluster_[(which + 1) % 3].log->Step(LogArchiver::Urgency::kAtOnce).IgnoreError();
       return random_.Below(10) == 0 ? absl::UnavailableError("not written") : absl::OkStatus();
     };
     world_.store.after_write = [&] {

@@ -66,12 +66,12 @@ class MemoryStore final : public ObjectStore {
   }
 
   absl::Status DeleteUnfinished(base::Duration /*idle*/) override { return absl::OkStatus(); }
-  absl::StatusOr<uint64_t> Place() override { return place; }
+  absl::StatusOr<uint64_t> LocationId() override { return location_id; }
   void Cancel() override {}
 
   std::map<std::string, std::string> objects;
   std::map<std::string, absl::Status> unreadable;
-  uint64_t place = 1;
+  uint64_t location_id = 1;
   size_t listed = 0;
   std::function<absl::Status()> before_write = absl::OkStatus;
   std::function<absl::Status()> after_write = absl::OkStatus;

@@ -209,7 +209,7 @@ class Story {
         if (&site == &asker || site.cluster == nullptr || site.is_cut_off || site.is_unmounted ||
             asker.is_unmounted)
           continue;
-        if (!site.member().log->Look().ok() || site.member().log->standing() != Standing::kOwner)
+        if (!site.member().log->Poll().ok() || site.member().log->relation() != Relation::kOwner)
           continue;
         site.member().Step().IgnoreError();
         Observe(site);
@@ -223,7 +223,7 @@ class Story {
     const auto swap_mount = [&] {
       if (!site.is_unmounted) return;
       world_.store.objects.swap(site.local_objects);
-      world_.store.place ^= 2;
+      world_.store.location_id ^= 2;
     };
     swap_mount();
     // Most of these clusters are refused.
@@ -232,7 +232,7 @@ class Story {
     const LogArchiver& log = *site.member().log;
     site.has_archived |= works && log.CheckOwner().ok();
     Observe(site);
-    Require(site.may_be_fenced || log.standing() != Standing::kFormerOwner,
+    Require(site.may_be_fenced || log.relation() != Relation::kFormerOwner,
             "a cluster is fenced without consent");
     Require(log.head().number() == 0 || log.head().archive_id() == head_.archive_id(),
             "another archive has begun");

@@ -101,7 +101,7 @@ void TestMember::Reboot() {
       .url = cluster_->archive_url,
       .data_dir = data_dir_,
       .change_ancestry = std::bind_front(&TestMember::ChangeAncestry, this)};
-  log.emplace(source, records, &world->store, kLookInterval, cluster_->window);
+  log.emplace(source, records, &world->store, kPollInterval, cluster_->window);
   source.wait = [this, world](base::Duration pause) {
     world->now += pause;
     return Step().ok() && leader != raft::kNobody;
@@ -119,7 +119,7 @@ void TestMember::Apply(size_t count) {
 }
 
 absl::Status TestMember::Tick() {
-  cluster_->world->now += kLookInterval;
+  cluster_->world->now += kPollInterval;
   Apply();
   RETURN_IF_ERROR(Step());
   return backups->Step();

@@ -64,7 +64,7 @@ class TestMember final : public raft::LogStore {
   // Forgets what it knew of the archive.
   void Reboot();
   void Apply(size_t count = SIZE_MAX);
-  absl::Status Step() { return log->Step(LogArchiver::Turn::kWait).status(); }
+  absl::Status Step() { return log->Step(LogArchiver::Urgency::kWhenDue).status(); }
   // Applies all, and steps both archivers after a tick.
   absl::Status Tick();
 
