@@ -26,7 +26,7 @@ class Checker {
   }
 
  private:
-  // Places in keys_.
+  // A range of indexes into keys_.
   struct Span {
     size_t begin;
     size_t end;

@@ -18,7 +18,7 @@ namespace server::archive {
 
 class ArchiveService {
  public:
-  // Runs a job that may wait. False if too many do.
+  // Runs a job that may wait. Returns false if too many jobs are queued.
   using RunLong = std::function<bool(std::function<void()>)>;
 
   // All must outlive this object.

@@ -2,9 +2,9 @@
 //
 // role.h: what a server does with an archive: a member writes it, and a standby follows it.
 //
-// Threads: Status and BackUp from any. The three switches from one, and they may wait for the
-// archive. The rest
-//          from the thread that starts and stops the server.
+// Threads: Status and BackUp from any. HandOver, Claim and Promote (the "switches") from one, and
+//          they may wait for the archive. The rest from the thread that starts and stops the
+//          server.
 
 #pragma once
 

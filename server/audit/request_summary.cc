@@ -20,7 +20,8 @@ using google::protobuf::Reflection;
 
 // Longer texts are cut.
 constexpr size_t kTextBytesMax = 1024;
-// Of messages: 16 nested Txns. Programs that read JSON stop at deep lines; jq does at 256 levels.
+// This depth of messages allows 16 nested Txns. Programs that read JSON refuse very deep lines; jq
+// does at 256 levels.
 constexpr int kDepthMax = 34;
 
 class Summarizer {

@@ -10,8 +10,8 @@
 namespace server {
 namespace {
 
-// A member that has restarted knows no clock of a member that is down. So the others must forget it
-// too, or they would take the median of other clocks.
+// Old readings do not count. A member that has restarted has no reading of a member that is down.
+// If the others kept theirs, the members would compute different medians.
 constexpr base::Duration kReadingAgeMax = std::chrono::seconds(10);
 
 }  // namespace

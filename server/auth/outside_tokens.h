@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// outside_tokens.h: the tokens of identity providers, as the authenticator and the guard see them.
+// outside_tokens.h: the tokens of identity providers for single sign-on, as the authenticator and
+// the guard see them. Their users, the "outside users", have no record in the cluster.
 // oidc/ has the implementation.
 //
 // Threads: any. No function waits for a provider.

@@ -103,7 +103,8 @@ absl::StatusOr<int64_t> BackupFolder::Open() {
   return backups.empty() ? 0 : backups.rbegin()->second.unix_seconds;
 }
 
-// A full data disk must not stop the backups. The next start then keeps one too many.
+// Errors are ignored, because a full data disk must not stop the backups. The next start then keeps
+// one backup too many.
 void BackupFolder::NoteNumber(uint64_t number) {
   if (!options_.number_file.empty())
     base::ReplaceFile(&files_, options_.number_file, absl::StrCat(number, " ", owner_))
@@ -123,7 +124,8 @@ absl::StatusOr<std::string> BackupFolder::KeepLaterBackup() {
     if (error && error != std::errc::file_exists) RETURN_IF_ERROR(files_.Rename(path, kept));
     RETURN_IF_ERROR(files_.SyncDirectory(options_.directory));
   }
-  // The copy may still run, and neither must delete the backups of the other.
+  // A copy of this data directory may still run. With a new OWNER, neither deletes the other's
+  // files.
   if (!kept.empty() && last_number_) {
     owner_ =
         absl::StrCat(absl::Hex(base::EntropySeed(), absl::kZeroPad16)).substr(0, owner_.size());

@@ -59,9 +59,10 @@ class BackupFolder {
   // Returns the time of its last backup in Unix seconds, or 0 if it has none.
   absl::StatusOr<int64_t> Open();
 
-  // If the data directory has gone back behind the newest backup, that may have the last copy of
-  // the later writes. So it gets a second name, which is never deleted. A directory of release 0.3
-  // cannot tell, so its second name stays only while there is room. Returns that path, or nothing.
+  // If the data directory is older than the newest backup, that backup may be the last copy of the
+  // later writes. So the file gets a second name, which is never deleted. A directory of release
+  // 0.3 cannot tell its age, so that second name stays only while there is room. Returns the path,
+  // or "".
   absl::StatusOr<std::string> KeepLaterBackup();
 
   // The steps of one backup. `left` is the number of bytes that will follow.
@@ -77,7 +78,7 @@ class BackupFolder {
   // The path of the backup that was last begun.
   const std::string& path() const { return path_; }
 
-  // The files of earlier directories that had to make room since the last call.
+  // The files of earlier data directories that were deleted to make room, since the last call.
   std::vector<std::string> TakeDeleted() { return std::exchange(deleted_, {}); }
 
  private:
@@ -90,7 +91,7 @@ class BackupFolder {
 
   // The files of this member whose names end with the further `suffix`, by their owners.
   absl::StatusOr<std::map<std::string, Backups>> ListByOwner(std::string_view suffix);
-  // Only those of this data directory.
+  // The same, but only the files of this data directory.
   absl::StatusOr<Backups> List(std::string_view suffix);
   // The paths that MakeRoom may delete, the least valuable first.
   absl::StatusOr<std::vector<std::string>> SpareFiles(uint64_t wanted_bytes);
@@ -100,7 +101,8 @@ class BackupFolder {
 
   const BackupFolderOptions options_;
   std::string owner_;
-  // Of the last backup that this directory has written, and of the one that it has begun.
+  // The numbers of the last backup that this directory has written, and of the one that it has
+  // begun.
   std::optional<uint64_t> last_number_;
   uint64_t number_ = 0;
   base::PosixFileSystem files_;

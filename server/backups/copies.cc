@@ -28,7 +28,7 @@
 namespace server {
 namespace {
 
-// From a copy of the file, because the original may be read-only.
+// Reads a copy of the file meta-copy, because the original may be read-only.
 void ReadIdentity(const std::string& work, Copy* copy) {
   namespace fs = std::filesystem;
   std::error_code missing;
@@ -51,7 +51,8 @@ absl::Status ReadCopy(Copy* copy) {
   ASSIGN_OR_RETURN(const auto work, MakeScratchDirectory());
   ReadIdentity(*work, copy);
   copy->trail = ReadTrailFile(copy->path);
-  // Without the lock, because a member that waits for this comparison holds it.
+  // This does not lock the directory, because a member that waits for this comparison holds the
+  // lock.
   if (Exists(absl::StrCat(copy->path, "/", kUnfinishedRestore)))
     return absl::DataLossError("its restore was not finished");
   ASSIGN_OR_RETURN(const auto machine, OpenStoppedMember(copy->path, *work, &copy->damage));
@@ -66,9 +67,10 @@ absl::Status ReadCopy(Copy* copy) {
   }
   return machine->WithView([&](const std::shared_ptr<const store::View>& view) {
     ASSIGN_OR_RETURN(const store::Ancestry recorded, store::ReadAncestry(*view->reader));
-    // After a force, only the notes know of the new history. A standby has none.
+    // After --force-new-cluster, only the notes know the new incarnation. A standby has no notes.
     if (recorded.edition() > copy->ancestry.edition()) copy->ancestry = recorded;
-    // The file has fewer terms. The state may also have some that were never committed.
+    // Prefer the state's trail, which has more terms than the file. But end it where the file does,
+    // because the state may have applied entries that were never committed.
     ASSIGN_OR_RETURN(store::Trail whole, store::ReadTrail(*view->reader));
     whole.set_term(copy->trail.term());
     whole.set_index(copy->trail.index());
@@ -119,10 +121,11 @@ std::vector<const Copy*> NewestCopies(const std::vector<Copy>& copies) {
     // Of two equal copies, the first one counts. Each start of an only voter raises its term, so
     // the term alone would prefer an old copy that somebody has opened.
     const auto is_newer = [&](const Copy& other) {
-      return other.read.ok() && (store::HasReplaced(other.ancestry, copy.ancestry) ||
-                                 (AreOneIncarnation(other, copy) && other.revision >= copy.revision &&
-                                  std::tuple(other.term, other.index, &copy) >
-                                      std::tuple(copy.term, copy.index, &other)));
+      return other.read.ok() &&
+             (store::HasReplaced(other.ancestry, copy.ancestry) ||
+              (AreOneIncarnation(other, copy) && other.revision >= copy.revision &&
+               std::tuple(other.term, other.index, &copy) >
+                   std::tuple(copy.term, copy.index, &other)));
     };
     if (copy.read.ok() && std::ranges::none_of(copies, is_newer)) newest.push_back(&copy);
   }

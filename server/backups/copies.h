@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// copies.h: finds the copies of data in data directories, and tells which are the newest.
+// copies.h: finds the members' data in data directories, also data that was set aside, and tells
+// which copies are the newest. `datumctl inspect` shows the result.
 //
 // Threads: one.
 
@@ -35,7 +36,7 @@ struct Copy {
   // The last entry. All entries in the log count.
   uint64_t term = 0;
   uint64_t index = 0;
-  // Of the last write, in milliseconds since 1970. 0 if it is not known.
+  // The time of the last write, in milliseconds since 1970. 0 if it is not known.
   int64_t time_ms = 0;
   // The uuids of the directories of its cluster.
   std::vector<std::string> directories;
@@ -47,15 +48,15 @@ struct Copy {
   std::string damage;
 };
 
-// Only the member in that directory.
+// Reads the member's data in `data_dir`, but no data that is set aside there.
 Copy CopyIn(const std::string& data_dir);
 
-// The member in that directory, and those that are set aside there. It changes no file.
+// Reads the member's data in `data_dir`, and all data that is set aside there. It changes no file.
 // The files of a member that serves may change meanwhile, and then look damaged.
 // Errors: those of listing the directory.
 absl::StatusOr<std::vector<Copy>> FindCopies(const std::string& data_dir);
 
-// Those that no other copy is known to supersede. Only an operator can choose among several.
+// The copies that no other copy is known to supersede. Only an operator can choose among several.
 std::vector<const Copy*> NewestCopies(const std::vector<Copy>& copies);
 
 }  // namespace server

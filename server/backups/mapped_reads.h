@@ -12,7 +12,7 @@
 
 namespace server {
 
-// Runs `read`. It sees zeros in place of the pages that the kernel cannot load. Returns false if
+// Runs `read`, which sees zeros in place of the pages that the kernel cannot load. Returns false if
 // there was such a page.
 bool TryMappedReads(absl::FunctionRef<void()> read);
 

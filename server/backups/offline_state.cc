@@ -30,7 +30,7 @@ absl::StatusOr<std::unique_ptr<store::Engine>> OpenOfflineEngine(const std::stri
 }
 
 absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenOfflineState(const std::string& directory) {
-  // A replay outruns the flushes, and the buffers then take twice this.
+  // A replay writes faster than RocksDB flushes, and the buffers then take twice this size.
   ASSIGN_OR_RETURN(auto engine, OpenWithBuffers(directory, 32 << 20));
   store::KvMachineOptions options = {.spool_path = directory + "/spool"};
   options.index.cache_bytes = kCacheBytes;

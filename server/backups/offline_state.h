@@ -17,7 +17,7 @@
 
 namespace server {
 
-// These run where a member will, so their caches and buffers are small.
+// These run on a host that is sized for one member, so their caches and buffers are small.
 // Errors: those of RocksEngine::Open and KvMachine::Open.
 absl::StatusOr<std::unique_ptr<store::Engine>> OpenOfflineEngine(const std::string& directory);
 absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenOfflineState(const std::string& directory);

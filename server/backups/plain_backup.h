@@ -26,7 +26,7 @@ std::string TemporaryDirectory();
 // The path of a new directory there, which is deleted with the last copy of the result.
 absl::StatusOr<std::shared_ptr<const std::string>> MakeScratchDirectory();
 
-// Calls `read` with `path`, or with a decrypted copy on the disk that has or will have `place`.
+// Calls `read` with `path`, or with a decrypted copy on the disk of the path `destination`.
 // Errors: those of `read`, which then name `path`; Unauthenticated; DataLoss; those of the disks.
 absl::Status WithPlainBackup(const std::string& path, const std::vector<age::Identity>& identities,
                              const std::string& destination,

@@ -34,8 +34,8 @@ absl::StatusOr<std::unique_ptr<store::KvMachine>> OpenStoppedMember(const std::s
                                                                     const std::string& work,
                                                                     std::string* damage);
 
-// An upper bound, as far as the files can be read. It applies no entry, because a restore must also
-// replace a log that ends the process.
+// An upper bound of the member's revision, as far as its files can be read. It applies no entry,
+// because a restore must also be able to replace a log whose entries crash the process.
 int64_t HighestRevisionIn(const std::string& data_dir, const std::string& work);
 
 // Errors: Unavailable if a member runs there; FailedPrecondition if the directory has no data of

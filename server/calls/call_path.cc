@@ -13,7 +13,7 @@ namespace server {
 
 // Each step wraps the handlers, so a call passes the last one first.
 void BuildCallPath(const CallSteps& steps, MethodRegistry* registry) {
-  // Behind the guard, so that only calls count whose user is known.
+  // The guard checks rights. Limits come after it, so that they count only calls of a known user.
   steps.limits->Guard(registry);
   if (steps.has_root_password_file) {
     RefuseToOverruleFile(registry);

@@ -13,7 +13,7 @@
 namespace server {
 namespace {
 
-// An exchange and its job, without the text of the request.
+// The memory of a waiting HTTP exchange and its job, without the text of the request.
 constexpr size_t kWaitingPageBytes = 2 << 10;
 
 size_t BytesOf(const rpc::HttpRequest& request) {

@@ -11,7 +11,7 @@
 namespace server {
 namespace {
 
-// Each return of a client may cost a TLS handshake.
+// The least time to hold a client's next connection, because each return may cost a TLS handshake.
 constexpr base::Duration kHoldMin = std::chrono::seconds(1);
 
 class SentAway final : public rpc::StreamHandler {

@@ -107,7 +107,7 @@ class Adjuster {
     }
   }
 
-  // etcd starts with these values, and never compacts.
+  // etcd accepts a retention that is too long or does not fit the mode, and then never compacts.
   void ReadRetention() {
     std::string& text = config_.auto_compaction_retention;
     const absl::StatusOr<WholeNumber> number = ParseWholeNumber(text);

@@ -42,7 +42,7 @@ const Keys& OnlyInSections() {
   return *kKeys;
 }
 
-// Flags that have a second place.
+// These flags count both at the top of the file and in a section.
 const Keys& AlsoInSections() {
   static const auto* const kKeys = [] {
     auto* keys = new Keys{{"discovery-config.endpoints", "discovery-endpoints"},

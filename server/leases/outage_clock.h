@@ -2,8 +2,9 @@
 //
 // outage_clock.h: finds the outages of the lease service, as one member sees them.
 //
-// Each round of the leader shows that leases can be renewed. A long time without a round is an
-// outage, whatever its cause: no quorum, no leader, a paused process or a stalled disk.
+// The leader confirms renewals with a quorum in regular "rounds". So each round shows that leases
+// can be renewed. A long time without a round is an outage, whatever its cause: no quorum, no
+// leader, a paused process or a stalled disk. It has no threads and reads no clock.
 //
 // It has no threads and reads no clock.
 
@@ -35,7 +36,8 @@ class OutageClock {
   // round ends, or zero.
   base::Duration OnRound(base::TimePoint now, base::Duration pause);
 
-  // Counts from the next round on, so that an outage that has begun stays one.
+  // Takes effect with the next round, so that a longer timeout cannot hide an outage that has
+  // begun.
   void set_round_timeout(base::Duration timeout) { next_timeout_ = timeout; }
 
   const LeaseTiming& timing() const { return timing_; }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// log_throttle.h: limits the lines from each place in the code. Clients can cause some lines as
-// often as they like, which would fill the disk and push out the lines that matter.
+// log_throttle.h: limits the log lines from each call site. Clients can cause some lines as often
+// as they like, which would fill the disk and push out the lines that matter.
 //
 // Threads: one at a time.
 
@@ -18,8 +18,8 @@ namespace server {
 
 class LogThrottle {
  public:
-  // A place may log kBurstLines at once, and then one line in each kLinePause. A line counts once
-  // more for each full KiB.
+  // A call site may log kBurstLines at once, and then one line in each kLinePause. A line counts
+  // once more for each full KiB.
   static constexpr int kBurstLines = 200;
   static constexpr base::Duration kLinePause = std::chrono::milliseconds(100);
 
@@ -27,11 +27,11 @@ class LogThrottle {
   bool Admits(const std::string& call_site, size_t bytes, base::TimePoint now);
 
   bool has_left_out() const { return !left_out_.empty(); }
-  // The lines that each place has lost since the last call.
+  // The number of lines that each call site has lost since the last call.
   std::map<std::string, uint64_t> TakeLeftOut();
 
  private:
-  // The time at which a place would have its whole burst again.
+  // The time at which a call site would have its whole burst again.
   std::map<std::string, base::TimePoint> refilled_at_;
   std::map<std::string, uint64_t> left_out_;
 };

@@ -79,8 +79,8 @@ struct Method {
   std::array<std::string_view, 2> routes{};
 
   Required<MethodRight> right;
-  // An operator needs it when the quorum is lost. So it accepts a provisional token
-  // (server/auth/tokens.h) by what this member knows, and is never sent to another member.
+  // True if an operator needs the method when the quorum is lost. It then accepts a provisional
+  // token (server/auth/tokens.h) by what this member knows, and is never sent to another member.
   bool for_emergencies = false;
   // Whether a member without a leader can serve this request. For a stream, `request` is empty.
   bool (*needs_no_leader)(const std::string& request) = nullptr;

@@ -65,7 +65,7 @@ void MethodRegistry::Declare(const Method& method) {
   declared.audited_names =
       absl::StrSplit(std::string(method.audited_fields), ' ', absl::SkipEmpty());
   CheckAuditedNames(declared);
-  // Only our own prefix refuses the pages of other origins.
+  // The gateway refuses requests from web pages of other origins only under Datum's own prefix.
   const std::string_view prefix = method.path.starts_with("/datum.") ? kOwnPrefix : kEtcdPrefix;
   for (const std::string_view route : method.routes) {
     if (route.empty()) continue;

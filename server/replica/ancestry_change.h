@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ancestry_change.h: reads and changes the identity of a running cluster's history.
+// ancestry_change.h: reads and changes a running cluster's ancestry (store/ancestry/ancestry.h).
 //
 // Threads: any that may wait.
 

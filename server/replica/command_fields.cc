@@ -47,7 +47,7 @@ bool HasOwnField(const Message& message, std::string_view full_name) {
 }
 
 bool HasField(const etcdserverpb::InternalRaftRequest& command, std::string_view full_name) {
-  // Until a cluster is raised, each write asks. A field of the command itself needs no walk.
+  // Each write calls this until the format is raised. So a top-level field is found without a walk.
   const google::protobuf::Descriptor& type = *etcdserverpb::InternalRaftRequest::descriptor();
   for (int i = type.field_count() - 1; i >= 0; --i) {
     if (type.field(i)->full_name() != full_name) continue;

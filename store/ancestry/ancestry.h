@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ancestry.h: the identity of a history. It is the record "ancestry" in the family `applied`.
+// ancestry.h: the identity of an incarnation, which is a cluster from its founding, force, restore
+// or promotion on. It is the record "ancestry" in the family `applied`.
 //
-// A history begins without an id, and its leader chooses one through the log. So members that are
-// restored one by one from one file agree on the id, and a second restore gets another.
+// An incarnation begins without an id, and its leader chooses one through the log. So members that
+// are restored one by one from one file agree on the id, and a second restore gets another.
 //
 // Threads: any.
 
@@ -22,13 +23,13 @@ namespace store {
 using datum::ancestry::Ancestry;
 
 inline constexpr std::string_view kAncestryName = "ancestry";
-// Each list keeps its newest items, so that the record fits into an introduction.
+// Each list keeps only its newest items, so that the record fits into a member's card.
 inline constexpr int kAncestryItemsMax = 256;
 
 // Empty if the state has none. Errors: those of the engine's reads; DataLoss.
 absl::StatusOr<Ancestry> ReadAncestry(const Reader& state);
 
-// The ancestry of a history that begins with the data of `parent`. `known` has the origin, and
+// The ancestry of an incarnation that begins with the data of `parent`. `known` has the origin, and
 // what is known from elsewhere.
 Ancestry SuccessorOf(const Ancestry& parent, const Ancestry& known);
 
@@ -36,10 +37,11 @@ Ancestry SuccessorOf(const Ancestry& parent, const Ancestry& known);
 // id, so its state still has the record of the parent.
 Ancestry AncestryIn(uint64_t cluster_id, const Ancestry& recorded);
 
-// Adds the restores, the replaced histories and the highest revision of `other`.
+// Adds the restore ids, the replaced incarnations and the highest revision of `other`.
 void LearnFrom(const Ancestry& other, Ancestry* ancestry);
 
-// Changes with each force, restore and promotion, and before the new history has an id.
+// The parent's id. It changes with each force, restore and promotion, even before the new
+// incarnation has an id.
 inline uint64_t ParentOf(const Ancestry& ancestry) {
   return ancestry.ancestors().empty() ? 0 : *ancestry.ancestors().rbegin();
 }

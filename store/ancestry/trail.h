@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// trail.h: tells whether two members of one history have committed the same entries
-// (docs/design/start.md). The terms are the record "trail" in the family `applied`.
+// trail.h: tells whether two members of one incarnation have committed the same entries. Terms and
+// indexes repeat if disks go back, so each term gets a random mark (docs/design/start.md). The
+// marks are the record "trail" in the family `applied`.
 //
 // Threads: any.
 
@@ -22,12 +23,13 @@ using datum::ancestry::Trail;
 inline constexpr std::string_view kTrailName = "trail";
 inline constexpr int kTrailTermsMax = 1 << 15;
 
-// Without the last entry. Errors: those of the engine's reads; DataLoss.
+// The result lacks the term and the index of the last entry. Errors: those of the engine's reads;
+// DataLoss.
 absl::StatusOr<Trail> ReadTrail(const Reader& state);
 
 void BeginTerm(uint64_t first_index, uint64_t mark, Trail* trail);
 
-// With the few terms that members show to each other.
+// Keeps only the newest terms, which members show to each other.
 Trail Shortened(Trail trail);
 
 // 0 for the entries before the first mark. Nothing if the trail has dropped that term.

@@ -29,9 +29,10 @@ std::string EncodeFirstState(uint64_t hash);
 // Stands for the empty state of a cluster that was not restored. No backup has this hash.
 inline constexpr uint64_t kEmptyFirstState = 1;
 
-// The hash for a restore that an older datumctl makes in another way, and which then gets another
-// hash from LoadFirstState. `versions_hash` stands for the buckets that ImportVersions has read.
-// `numbers` and `auth_off` are those of the new state.
+// Hashes a backup that an older datumctl would restore differently. The result differs from the
+// hash that LoadFirstState computes, so such members do not join each other. `versions_hash` stands
+// for the buckets that ImportVersions has read. `numbers` and `auth_off` are those of the new
+// state.
 // Errors: those of the file's reads.
 absl::StatusOr<uint64_t> HashBackup(const bolt::FileReader& file, uint64_t versions_hash,
                                     const AppliedRecord& numbers, bool auth_off);

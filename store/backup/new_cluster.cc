@@ -45,10 +45,11 @@ absl::Status BumpRevision(const ImportOptions& options, int64_t highest, Applied
 }  // namespace
 
 absl::StatusOr<Ancestry> BeginIncarnation(const ImportOptions& options, const Ancestry& parent,
-                                      AppliedRecord* numbers, PendingWrites* pending) {
+                                          AppliedRecord* numbers, PendingWrites* pending) {
   Ancestry next = SuccessorOf(parent, options.known);
   RETURN_IF_ERROR(BumpRevision(options, next.highest_revision(), numbers));
-  // A file of etcd or of an older format gives the state that older releases make of it.
+  // A file of etcd or of an older format gets no ancestry, so that older releases restore the same
+  // state.
   if (next.ByteSizeLong() == 0) return next;
   if (next.origin() == Ancestry::UNKNOWN) next.set_origin(Ancestry::RESTORED);
   pending->Put(Family::kApplied, kAncestryName, pending->Copy(next.SerializeAsString()));

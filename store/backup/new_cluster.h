@@ -24,7 +24,7 @@ inline constexpr raft::LogPosition kFirstPosition{raft::Term(1), raft::Index(1)}
 
 // The two steps that an import shares with BeginCluster.
 absl::StatusOr<Ancestry> BeginIncarnation(const ImportOptions& options, const Ancestry& parent,
-                                      AppliedRecord* numbers, PendingWrites* pending);
+                                          AppliedRecord* numbers, PendingWrites* pending);
 void WriteCluster(const ImportOptions& options, PendingWrites* pending);
 
 // Replaces the members and the position of the state in `engine`, and flushes. The result is that

@@ -28,7 +28,7 @@ namespace store {
 
 inline constexpr char kStateBucket[] = "datumState";
 
-// As it was at the backup. etcd may have run on the file since.
+// The state at the time of the backup. etcd may have run on the file since.
 struct SavedState {
   int64_t format = base::kUnstatedFormat;
   int64_t revision = 0;

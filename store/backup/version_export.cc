@@ -21,7 +21,8 @@ constexpr size_t kLiveHeadBytes = 12;
 
 absl::Status Added(bool is_taken) { return is_taken ? absl::OkStatus() : absl::CancelledError(); }
 
-// Both sizes are of all changes before one at `revision`: as they were read, and as it is recorded.
+// Compares two sums of the sizes of all earlier changes: the one that this export has read, and the
+// one that the change at `revision` has recorded.
 absl::Status CheckNoGap(int64_t read, int64_t recorded, int64_t revision) {
   if (read == kWrittenUnknown || recorded == kWrittenUnknown || read == recorded) {
     return absl::OkStatus();
@@ -41,7 +42,7 @@ struct VersionExport::Pass {
   OriginWriter origins;
   bool planning;
   ValuesInOrder values;
-  // Those that exist after the versions so far.
+  // The number of keys that exist after the versions so far.
   int64_t keys = 0;
   std::string bucket_key;
   // The first change of the revision `trimmed_at`, if a trim has ended its version.

@@ -52,7 +52,8 @@ class VersionExport {
   absl::Status FillLive(const SortedSpool::Item& item, Pass* pass);
   // True if this trimmed change has made the version that was current at the trim.
   absl::StatusOr<bool> OutlastsTrim(Revision revision, std::string_view key) const;
-  // The other changes of a revision need the first one's origin, so a delete stands for it.
+  // The first change of a revision has the origin for all its changes. If a trim has removed that
+  // change, this writes a delete in its place.
   absl::Status AddTrimmedOrigin(Pass* pass);
   absl::Status FillChanges(Pass* pass);
   // Adds kv_ to the tree, with the value that `datum` has apart.
@@ -72,7 +73,7 @@ class VersionExport {
   uint64_t steps_ = 0;
   uint64_t report_at_ = 0;
 
-  // These only keep their memory from one version to the next.
+  // Buffers that are reused from one version to the next.
   mvccpb::KeyValue kv_;
   std::string head_;
   std::string encoded_;

@@ -29,7 +29,7 @@ absl::Status WrongChange(Revision revision, const char* why) {
                                           revision.sub, ": ", why));
 }
 
-// Replaces `*bytes`, which must have no part of the change.
+// Replaces `*bytes`. `change` must not point into that string.
 std::string_view EncodeInto(std::string* bytes, const Change& change) {
   bytes->resize(EncodedChangeBytes(change));
   EncodeChange(bytes->data(), change);
@@ -254,7 +254,7 @@ class VersionImport {
   uint64_t sorted_bytes_ = 0;
   uint64_t report_at_ = 0;
 
-  // These only keep their memory from one version to the next.
+  // Buffers that are reused from one version to the next.
   mvccpb::KeyValue kv_;
   std::string links_;
   std::string encoded_;

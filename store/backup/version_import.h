@@ -37,7 +37,7 @@ struct VersionTarget {
   ValueLayout layout;
   std::string spool_path;
   base::OnProgress on_progress;
-  // The file lacks the changes that these have ended.
+  // The file lacks the changes that these trims have removed.
   const Trims* trims = &Trims::default_instance();
 };
 

@@ -21,7 +21,7 @@ namespace {
 constexpr char kManifestSuffix[] = ".manifest";
 constexpr char kHiddenSuffix[] = ".provisional";
 constexpr char kDataSuffix[] = ".data";
-// Each of them can take the store's whole patience.
+// Refresh skips at most this many manifests whose read fails. Each may cost a whole timeout.
 constexpr int kUnansweredMax = 2;
 
 }  // namespace
@@ -74,9 +74,10 @@ absl::Status Catalog::Refresh() {
     if (!IsManifestName(object->name)) continue;
     absl::Status unread;
     absl::StatusOr<Manifest> backup = ManifestOf(object->name, &unread);
-    // It has expired meanwhile.
+    // The backup has expired since it was listed.
     if (absl::IsNotFound(backup.status())) continue;
-    // An old backup must not block a newer one. But without any, the whole store may be down.
+    // An unreadable old backup must not block a newer one. But if no backup could be read yet, the
+    // whole store may be down.
     if (IsFaultOfObject(backup.status()) || (!unread.ok() && !absl::IsCancelled(unread) &&
                                              !backups.empty() && ++unanswered <= kUnansweredMax)) {
       faults.push_back(backup.status());
@@ -105,7 +106,7 @@ absl::Status Catalog::Refresh() {
 
 absl::Status Catalog::RefreshPinned(Pin* pin) {
   RETURN_IF_ERROR(Refresh());
-  // A mistyped URL must not get objects.
+  // A pin must not be created at a mistyped URL.
   if (backups_.empty()) return absl::OkStatus();
   pin->Hold(0);
   return Refresh();
@@ -114,9 +115,9 @@ absl::Status Catalog::RefreshPinned(Pin* pin) {
 absl::Status Catalog::Add(const Manifest& backup) {
   const absl::Status created = store_->Create(
       backup.name() + (backup.hidden() ? kHiddenSuffix : kManifestSuffix), Seal(backup));
-  // Nobody else has this name.
+  // The name is random, so an existing manifest comes from an attempt whose answer was lost.
   if (!absl::IsAlreadyExists(created)) RETURN_IF_ERROR(created);
-  // A store that refuses to read it must not get one backup after the other.
+  // Cache the manifest. If the store refused to read it, the writer would upload backups forever.
   backups_.push_back(backup);
   return Refresh();
 }

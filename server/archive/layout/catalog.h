@@ -30,7 +30,7 @@ bool IsDataName(const std::string& name);
 std::string NewBackupName(uint64_t first_link);
 std::string DataName(const Manifest& backup);
 
-// The object which says that this --restore-id was used.
+// The name of the object that records that this --restore-id was used.
 std::string RestoreName(const std::string& restore_id);
 
 class Pin;
@@ -43,16 +43,16 @@ class Catalog {
   // Also pins the whole archive, if there is one.
   absl::Status RefreshPinned(Pin* pin);
 
-  // Oldest first. Their data exists and has its size.
+  // Oldest first. The data object of each backup exists, and has the right size.
   const std::vector<Manifest>& backups() const { return backups_; }
   bool HasBackupOfRun(const Link& link) const;
-  // Why other backups are not among them.
+  // Why other backups are missing from backups().
   const std::vector<absl::Status>& faults() const { return faults_; }
 
   // The highest revision that the archive with this head knows of.
   int64_t HighestRevision(const Link& head) const;
 
-  // Requires: its data is complete.
+  // Writes the manifest. Requires: the backup's data object is complete.
   absl::Status Add(const Manifest& backup);
 
  private:
@@ -64,8 +64,8 @@ class Catalog {
   std::vector<absl::Status> faults_;
 };
 
-// Keeps objects from expiring while a recovery reads them. A reader that may not write goes on
-// without that. The pin of a killed process ends by itself.
+// Keeps objects from expiring while a recovery reads them. A reader without the right to write goes
+// on without a pin. The pin of a killed process expires.
 class Pin {
  public:
   explicit Pin(ObjectStore* store) : store_(store) {}

@@ -20,10 +20,10 @@ namespace {
 constexpr uint64_t kLinksPerFolder = 1000;
 constexpr size_t kPageLinks = 1000;
 
-// A read of the next number is cheap. But it shows neither that this object has expired already,
-// nor that the archive has lost its end. So known objects are read again after this time.
+// Reading the next number is cheap. But a missing next object may have expired already, or the
+// archive may have lost its end. So Refresh reads known objects again after this time.
 constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
-// A list costs as much as twelve reads. It follows if two heartbeats are missing.
+// A list costs as much as twelve reads. So Refresh lists only after two missed heartbeats.
 constexpr base::Duration kSearchAfter = std::chrono::seconds(150);
 constexpr int kStepsBeforeSearch = 4;
 
@@ -61,7 +61,8 @@ absl::StatusOr<uint64_t> LastLinkNumber(ObjectStore* store, uint64_t after) {
     ASSIGN_OR_RETURN(const auto page, store->List(kLogFolder, from, kPageLinks));
     for (const ListedObject& object : page) after = std::max(after, LinkNumber(object.name));
     if (page.size() < kPageLinks) return after;
-    // Lists only ascend, and a week can have a million objects.
+    // A store lists only in ascending order, and a week can have a million objects. So skip ahead
+    // with an exponential search.
     bool has_overshot = false;
     for (uint64_t leap = 8 * kPageLinks; leap >= kPageLinks;
          leap = has_overshot ? leap / 2 : leap * 8) {
@@ -154,7 +155,7 @@ Link NextOf(const HashedLink& head) {
   next.set_previous_hash(head.hash);
   next.clear_entries();
   next.clear_is_question();
-  // This is the answer.
+  // The object after a question counts as its answer, so the asker must not ask again.
   if (next.asker() != 0) next.add_refused(next.asker());
   if (next.refused_size() > kRefusedMax) next.mutable_refused()->erase(next.refused().begin());
   next.clear_asker();
@@ -180,7 +181,7 @@ absl::Status Chain::Append(Link link, std::span<const raft::EntryRef> entries,
   if (created.ok()) head_ = {std::move(link), hash};
   if (checked_.hash.empty()) checked_ = head_;
   if (!absl::IsAlreadyExists(created)) return created;
-  // It may be this object, from an attempt whose answer was lost.
+  // The existing object may be this one, from an attempt whose answer was lost.
   ASSIGN_OR_RETURN(head_, ReadLink(store_, number));
   return head_.hash == hash ? absl::OkStatus()
                             : absl::AbortedError("another writer has created " + name);

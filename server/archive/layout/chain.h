@@ -2,8 +2,9 @@
 //
 // chain.h: the log objects of an archive, as one chain through all its timelines.
 //
-// Objects are numbered, and each has the hash of the one before. The store creates a name only
-// once. So an append is a compare-and-set on the whole archive.
+// A log object is a header, the Link, followed by Raft entries. Objects are numbered, and each has
+// the hash of the one before. The store creates a name only once. So an append is a compare-and-set
+// on the whole archive. The newest Link is the "head".
 //
 // Threads: one at a time for a Chain.
 // Errors:  those of the store and of Unseal.
@@ -35,7 +36,7 @@ struct HashedLink {
   std::string hash;
 };
 
-// A successor that changes nothing.
+// Returns the link after `head`, without entries and with the same owner and position.
 Link NextOf(const HashedLink& head);
 
 // Removes the header from the front of `object`.
@@ -55,20 +56,20 @@ class Chain {
 
   // Finds the newest object.
   absl::Status Refresh();
-  // The same, and it notices at once that the archive has lost its end.
+  // Like Refresh, but lists the objects, and so notices at once that the archive has lost its end.
   absl::Status Search();
 
   // As of the last Refresh or Append. Its number is 0 in an empty archive.
   const Link& head() const { return head_.link; }
 
-  // The newest object, or the one before a question, cannot be read. head() has the newest number,
-  // and the rest of an earlier object.
+  // True if the newest object, or the one before a question (see AskOwner), cannot be read. head()
+  // then has the newest number, and the other fields of an earlier object.
   bool is_broken() const {
     return head().number() != 0 &&
            (head_.hash.empty() || (head().is_question() && head().previous_hash().empty()));
   }
 
-  // The store's, as of the last Refresh.
+  // ObjectStore::LocationId, as of the last Refresh.
   uint64_t location_id() const { return location_id_; }
 
   Link Next() const { return NextOf(head_); }

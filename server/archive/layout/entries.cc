@@ -31,7 +31,8 @@ base::BytesSink AppendTo(std::string* all) {
   };
 }
 
-// Nothing for all other commands. An empty key changes no state.
+// Returns the command without the key that signs tokens, or nothing if it carries no such key.
+// Applying an empty key changes no state.
 std::optional<std::string> WithoutTokenKey(const raft::Entry& entry) {
   // The tag of a put, a delete or a Txn has one byte. These are nearly all entries.
   const bool has_short_tag = entry.command.empty() || (entry.command[0] & 0x80) == 0;

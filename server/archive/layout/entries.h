@@ -29,8 +29,8 @@ namespace server::archive {
 inline constexpr size_t kBodyBytes = 4 << 20;
 inline constexpr size_t kEntryHeaderBytes = 13;
 
-// Appends the body. Leaves out the key of tokens. With it, a reader of the archive could log in to
-// the cluster.
+// Appends the body to `object`. Leaves out the key that signs tokens, with which a reader of the
+// archive could log in to the cluster.
 absl::Status EncodeEntries(const Link& link, std::span<const raft::EntryRef> entries,
                            const std::vector<age::Recipient>& recipients, std::string* object);
 

@@ -100,7 +100,7 @@ class Unpacker {
   std::string front_;
   std::vector<store::SnapshotFile> files_;
   std::unique_ptr<store::SnapshotStaging> staging_;
-  // `piece_` will be written there.
+  // The file and the offset at which `piece_` will be written.
   size_t file_ = 0;
   uint64_t offset_ = 0;
   std::string piece_;
@@ -169,7 +169,8 @@ absl::Status DownloadBackup(ObjectStore* store, const Manifest& backup,
                             const std::vector<age::Identity>& identities,
                             const std::string& directory, const base::OnProgress& on_progress) {
   RETURN_IF_ERROR(base::CheckFormatKnown(DataName(backup), backup.format()));
-  return WithObjectName(DataName(backup), Download(store, backup, identities, directory, on_progress));
+  return WithObjectName(DataName(backup),
+                        Download(store, backup, identities, directory, on_progress));
 }
 
 }  // namespace server::archive

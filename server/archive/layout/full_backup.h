@@ -25,11 +25,11 @@ absl::Status UploadBackup(ObjectStore* store, const std::string& directory,
                           const std::vector<age::Recipient>& recipients,
                           const base::OnProgress& on_progress, Manifest* backup);
 
-// As in a manifest.
+// The public keys as a manifest lists them: as sorted texts.
 std::vector<std::string> RecipientTexts(const std::vector<age::Recipient>& recipients);
 
-// Writes the state durably into `directory`. If that is empty, it only checks the object, and needs
-// no identity. Errors: also DataLoss, Unauthenticated, base::NewerDataError.
+// Writes the state durably into `directory`. If `directory` is "", it only checks the object, and
+// needs no identity. Errors: also DataLoss, Unauthenticated, base::NewerDataError.
 absl::Status DownloadBackup(ObjectStore* store, const Manifest& backup,
                             const std::vector<age::Identity>& identities,
                             const std::string& directory, const base::OnProgress& on_progress);

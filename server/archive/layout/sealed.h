@@ -35,7 +35,7 @@ absl::StatusOr<std::string> Unseal(const std::string& name, std::string_view* by
 // DataLoss for the object `name`.
 absl::Status Damaged(const std::string& name, const std::string& how);
 
-// Puts the object's name in front of an error of its decryption.
+// Puts the object's name in front of a DataLoss or Unauthenticated error.
 absl::Status WithObjectName(const std::string& name, const absl::Status& status);
 
 // True if the error is that of one object, so that others may still be read. A store denies the

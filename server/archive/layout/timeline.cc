@@ -19,12 +19,13 @@ using datum::archive::Unasked;
 constexpr int kFormerOwnersMax = 16;
 constexpr int kAbandonedMax = 32;
 
-// Long enough for an election with the default timeout, and a look.
+// Long enough for an election with the default timeout, and a poll.
 constexpr base::Duration kAnswerPatience = std::chrono::seconds(3);
 constexpr base::Duration kAnswerPause = std::chrono::milliseconds(100);
 constexpr uint32_t kUploadMsMax = 30'000;
 constexpr int kQuestionTries = 10;
 
+// False if the timeline has begun without an operator's claim or promotion.
 bool HasConsent(const Link& link) {
   return !link.has_unasked() || link.unasked().timeline_id() != link.timeline_id();
 }
@@ -37,7 +38,7 @@ const auto& DisplacedOf(const Link& link) {
   return (HasConsent(link) ? Unasked::default_instance() : link.unasked()).displaced();
 }
 
-// What the next timeline without consent inherits.
+// Returns the part of link.unasked() that the next timeline without consent inherits.
 Unasked WithoutSilentOwner(const Link& link) {
   Unasked unasked;
   unasked.set_timeline_id(link.timeline_id());
@@ -100,15 +101,16 @@ bool IsSameIncarnation(const Owner& a, const Owner& b) {
 bool IsSameCluster(const Owner& a, const Owner& b) {
   if (base::Planted("clone-is-owner")) return IsSameIncarnation(a, b);
   return IsSameIncarnation(a, b) && (a.sole_voter() != b.sole_voter() || a.seat().empty() ||
-                                 b.seat().empty() || ShareAnAdvertisedAddress(a, b));
+                                     b.seat().empty() || ShareAnAdvertisedAddress(a, b));
 }
 
 bool WasOwner(const Link& link, const Owner& cluster) {
-  // Also by a directory alone, because --force-new-cluster must not lift a fence.
+  // A common data directory is enough, because --force-new-cluster must not lift a fence.
   const auto is_related = [&](const Owner& other) {
     return IsSameIncarnation(other, cluster) || ShareADirectory(other, cluster);
   };
-  return !is_related(link.owner()) && !(IsProvisional(link) && is_related(link.unasked().silent())) &&
+  return !is_related(link.owner()) &&
+         !(IsProvisional(link) && is_related(link.unasked().silent())) &&
          std::ranges::none_of(DisplacedOf(link), is_related, &Unasked::Displaced::owner) &&
          std::ranges::any_of(link.former_owners(), is_related);
 }
@@ -124,7 +126,8 @@ bool IsProvisional(const Link& link) { return !HasConsent(link) && link.unasked(
 bool MayLoad(const Manifest& backup, const Link& last, const Link& head) {
   if (backup.timeline_id() == last.timeline_id()) return true;
   if (backup.timeline_id() != head.timeline_id() || IsProvisional(head)) return false;
-  // A provisional cluster can have a standby too, and the silent owner has other data.
+  // A cluster with a provisional timeline can have a standby too. That standby must keep its data
+  // if the silent owner takes the archive back.
   return !IsProvisional(last) || LastConsented(head) >= last.timeline();
 }
 
@@ -194,18 +197,19 @@ void TakeTimelineBack(const Owner& owner, uint32_t own, const Point& start, Link
   auto* const displaced = link->mutable_unasked()->mutable_displaced();
   while (!displaced->empty() && displaced->rbegin()->timeline() >= own) displaced->RemoveLast();
   NextTimeline(owner, start, link);
-  // The moments of the silence cannot be restored.
+  // The archive lacks what the owner wrote while it was silent.
   link->set_gaps(1);
 }
 
-// The note of a hand-over is no answer, because `claim --force` ends one without the archive.
+// Asks even if the head notes a hand-over, because `claim --force` can end a hand-over without
+// reaching the archive.
 absl::StatusOr<Answer> AskOwner(Chain* chain, uint64_t asker, const Wait& wait) {
   for (int tries = 1;; ++tries) {
     RETURN_IF_ERROR(chain->Refresh());
     if (chain->head().number() == 0) return Answer::kNone;
     Link question = chain->Next();
     question.set_is_question(true);
-    // The owner has not answered an earlier question.
+    // If the head is a question, the owner has not answered it. So its asker is not refused.
     *question.mutable_refused() = chain->head().refused();
     question.set_asker(asker);
     absl::Status asked = chain->Append(std::move(question));

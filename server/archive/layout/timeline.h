@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// timeline.h: who owns an archive, and how another cluster takes it.
+// timeline.h: which cluster owns an archive, and how another cluster takes it. Only the owner
+// appends entries. Each change of the owner begins a new timeline, and each gap in the log a new
+// run. A "silent" owner is one that has not answered AskOwner.
 //
 // Threads: those of the Chain.
 // Errors:  those of the Chain.
@@ -21,15 +23,16 @@ using datum::archive::Owner;
 // Waits for that time. False if the caller must give up.
 using Wait = std::function<bool(base::Duration)>;
 
-// The owner looks this often while it has writes, and writes at least this often.
+// The owner polls the archive this often while it has writes, and appends at least once in each
+// heartbeat interval.
 inline constexpr base::Duration kPollInterval = std::chrono::milliseconds(500);
 inline constexpr base::Duration kHeartbeatInterval = std::chrono::minutes(1);
-// An idle member looks this often. Link.look_ms and Link.upload_ms must announce a longer time.
+// An idle member polls this often. Link.look_ms and Link.upload_ms must announce a longer time.
 inline constexpr base::Duration kIdlePollInterval = std::chrono::seconds(2);
 
-// The same history. Before format 7: the same cluster id, and a common directory.
+// Before format 7, an incarnation has no id. Then the cluster id and a common directory decide.
 bool IsSameIncarnation(const Owner& a, const Owner& b);
-// The same history, and neither runs elsewhere on a copy of the other's disk.
+// True for the same incarnation, unless one side runs elsewhere on a copy of the other's disk.
 bool IsSameCluster(const Owner& a, const Owner& b);
 bool ShareADirectory(const Owner& a, const Owner& b);
 bool ShareAnAdvertisedAddress(const Owner& a, const Owner& b);
@@ -39,7 +42,7 @@ bool WasOwner(const Link& link, const Owner& cluster);
 // confirmed that since.
 bool WasDisplaced(const Link& link, const Owner& cluster, uint32_t timeline);
 
-// True if `asker` has had its turn.
+// True if another object has followed a question of `asker`, which then must not ask again.
 bool WasRefused(const Link& link, uint64_t asker);
 
 // A provisional timeline has begun only because the owner was silent. It fences nobody, moves no
@@ -49,11 +52,11 @@ bool IsProvisional(const Link& link);
 // True if a standby that has followed up to `last` may replace its state by `backup`.
 bool MayLoad(const Manifest& backup, const Link& last, const Link& head);
 
-// These turn the result of Chain::Next into a first object.
+// These turn the result of Chain::Next into the first object of a run or a timeline.
 void BeginRun(const Point& start, Link* link);
 void BeginTimeline(const Owner& owner, const Point& start, Link* link);
 void BeginProvisionalTimeline(const Owner& owner, const Point& start, Link* link);
-// For a silent or displaced owner. Abandons the timelines after `own`.
+// Lets a silent or displaced owner continue. Marks the timelines after `own` as abandoned.
 void TakeTimelineBack(const Owner& owner, uint32_t own, const Point& start, Link* link);
 
 // Makes a provisional timeline one that standbys follow. The silent owner is fenced if it has
@@ -65,9 +68,10 @@ void ConfirmTimeline(Link* link);
 
 enum class Answer { kNone, kHandedOver };
 
-// Asks whether the owner still takes writes. That needs no clocks that agree. Afterwards the head
-// is the question or its answer. So the next Append fails if the owner has more to say. `asker` is
-// noted in the archive, unless it is 0. Errors: also FailedPrecondition if it takes writes.
+// Asks whether the owner still takes writes: appends a question, which a living owner answers with
+// the next object. This needs no clocks that agree. Afterwards the head is the question or its
+// answer, so the caller's next Append fails if the owner appends first. `asker` is noted in the
+// archive, unless it is 0. Errors: also FailedPrecondition if the owner takes writes.
 absl::StatusOr<Answer> AskOwner(Chain* chain, uint64_t asker, const Wait& wait);
 
 }  // namespace server::archive

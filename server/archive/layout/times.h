@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// times.h: the times of entries and log objects, and the steps of the calendar between them.
+// times.h: the times of entries and log objects, and the jumps ("steps") of the wall clock between
+// them. A restore to a time needs both.
 //
 // Threads: any.
 
@@ -26,8 +27,8 @@ inline int64_t PositionOf(const Link& link) {
 // When a member took the request. 0 for most entries that the cluster makes itself.
 int64_t TimeOf(const raft::Entry& entry);
 
-// Adds the steps from the end of `previous` to that of `link`, and returns the time there. The
-// link's own time may be 0.
+// Adds the clock steps between the ends of `previous` and `link`, and returns the time at the end
+// of `link`. The time that `link` states may be 0.
 int64_t FindSteps(const Link& previous, std::span<const raft::EntryRef> entries, const Link& link,
                   store::ClockSteps* steps);
 

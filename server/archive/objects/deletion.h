@@ -17,7 +17,7 @@
 namespace server::archive {
 
 // Passes `names` to `remove` in batches, and returns the first error. One locked object must not
-// keep the others. But an outage ends it, because each further batch would wait for a timeout.
+// prevent the other deletions. But an outage ends the loop, because each batch would time out.
 inline absl::Status DeleteInBatches(
     std::span<const std::string> names, size_t batch_size,
     absl::FunctionRef<absl::Status(std::span<const std::string>)> remove) {

@@ -8,7 +8,7 @@
 namespace server::archive {
 
 absl::StatusOr<DiskPool::Slot*> DiskPool::Take() {
-  // Each keeps a thread and the bytes of its job.
+  // Each hanging job holds a thread and its data.
   constexpr int kHangingJobsMax = 4;
   const std::lock_guard lock(mutex_);
   if (is_stopped_) return absl::CancelledError("the archive is closed");

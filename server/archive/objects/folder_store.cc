@@ -109,7 +109,8 @@ class FolderStore final : public ObjectStore {
 
   absl::StatusOr<uint64_t> LocationId() override {
     const auto location_id = std::make_shared<absl::StatusOr<uint64_t>>();
-    RETURN_IF_ERROR(Run([location_id](auto& files) { return (*location_id = files.LocationId()).status(); }));
+    RETURN_IF_ERROR(
+        Run([location_id](auto& files) { return (*location_id = files.LocationId()).status(); }));
     return *location_id;
   }
 

@@ -71,8 +71,8 @@ absl::Status ObjectFiles::MakeRoot() const {
   return MakeOwnedFolder(PathOf(kDrafts), FolderOfWriter());
 }
 
-// The root may belong to an administrator, and other folders to anybody. Only a writer makes this
-// one.
+// New files get the owner of this folder, because only the archive's writer creates it. The root
+// may belong to an administrator, and other folders to anybody.
 std::string ObjectFiles::FolderOfWriter() const { return PathOf("log"); }
 
 absl::StatusOr<uint64_t> ObjectFiles::LocationId() const {
@@ -153,7 +153,7 @@ absl::StatusOr<std::string> ObjectFiles::Read(const std::string& name, uint64_t 
     if (got <= 0) return absl::ErrnoToStatus(got == 0 ? EIO : errno, "read " + path);
     filled += got;
   }
-  // The kernel's own reading ahead ends with the descriptor.
+  // The kernel's read-ahead ends when the descriptor is closed, so ask for the next pieces.
   if (offset > 0) posix_fadvise(file, offset + bytes, 4 * bytes, POSIX_FADV_WILLNEED);
   return piece;
 }

@@ -37,7 +37,7 @@ bool ShareByAcl(int file, uid_t user, mode_t mode) {
   return fsetxattr(file, "system.posix_acl_access", &acl, sizeof(acl), 0) == 0;
 }
 
-// Lets in whom the folder above lets in, and nobody else.
+// Gives the group and other users the access that they have to the parent folder, and no more.
 void ShareLikeParent(int file, const std::string& path, mode_t rights) {
   struct stat parent = {};
   if (stat(path.substr(0, path.rfind('/')).c_str(), &parent) != 0) return;
@@ -76,7 +76,7 @@ absl::Status MakeOwnedFile(const std::string& path, const std::string& model) {
 
 absl::Status MakeOwnedFolder(const std::string& path, const std::string& model) {
   if (access(path.c_str(), F_OK) == 0) return absl::OkStatus();
-  // No object has a '_' in its name, so lists pass over this one.
+  // No object has a '_' in its name, so lists skip the draft.
   const std::string draft = absl::StrCat(path, "_", absl::Hex(base::EntropySeed()));
   if (mkdir(draft.c_str(), 0700) != 0) return absl::ErrnoToStatus(errno, "make directory " + path);
   const absl::Cleanup remove_draft = [&draft] { rmdir(draft.c_str()); };

@@ -16,7 +16,7 @@ namespace server::archive {
 
 // `model` is a folder of the writer. If it is missing, this process is the writer.
 absl::Status MakeOwnedFile(const std::string& path, const std::string& model);
-// The folder never has its name without its rights, also if the process is killed.
+// The folder appears under `path` only with its final rights, also if the process is killed.
 absl::Status MakeOwnedFolder(const std::string& path, const std::string& model);
 
 }  // namespace server::archive

@@ -24,12 +24,13 @@ constexpr WriteCondition kWriteConditions[] = {
     {aws::Provider::kGoogle, "x-goog-if-generation-match", "0"},
     {aws::Provider::kTencent, "x-cos-forbid-overwrite", "true", true}};
 
-// No object can have this name. It stays, so that processes do not disturb each other's checks.
+// No object of an archive can have this name. The probe is never deleted, so that processes do not
+// disturb each other's checks.
 constexpr char kProbeName[] = "_conditional-write-check";
 constexpr char kProbeText[] = "Datum checks that this is not replaced.\n";
 // Google takes one write a second for a name. The pauses of these attempts outlast that.
 constexpr aws::RetryPolicy kRewriting = {7, aws::kBrief.patience, aws::kBrief.window};
-// Somebody may turn versioning on at any time.
+// OSS and COS ignore their condition once versioning is on. So the probe is repeated there.
 constexpr uint64_t kWritesPerProbe = 32;
 
 absl::Status PutIf(const WriteCondition& condition, aws::Bucket* bucket, const std::string& name,

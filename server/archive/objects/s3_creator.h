@@ -34,7 +34,7 @@ class S3Creator {
 
   aws::Bucket* const bucket_;
   const aws::Provider provider_;
-  // Null until the server has obeyed one.
+  // Null until the server has obeyed a condition.
   std::atomic<const WriteCondition*> condition_ = nullptr;
   std::atomic<uint64_t> writes_ = 0;
 };

@@ -19,7 +19,8 @@ namespace {
 
 // S3's limit for a page, and for one deletion.
 constexpr size_t kKeysPerRequest = 1000;
-// A read gives up after this many cuts in a row with less progress than that.
+// A read gives up after this many broken connections in a row that each brought fewer than
+// kGoodProgressBytes.
 constexpr int kEarlyCutsMax = 16;
 constexpr uint64_t kGoodProgressBytes = 1 << 20;
 
@@ -43,7 +44,7 @@ class S3Store final : public ObjectStore {
 
   absl::Status Read(const std::string& name, uint64_t bytes_max,
                     const base::BytesSink& sink) override {
-    // People name the backups that they copy into a bucket.
+    // A backup file that an operator has copied into the bucket may have any plain name.
     if (name.find('/') != std::string::npos || name.empty() || name.starts_with('.'))
       RETURN_IF_ERROR(CheckObjectName(name));
     uint64_t done = 0;
@@ -116,7 +117,7 @@ class S3Store final : public ObjectStore {
       after.resize(slash + 1);
     }
     if (found->size() == count_max) return absl::OkStatus();
-    // That folder may take one place of the page.
+    // Ask for one more key, because the page may list the folder of `after` again.
     const size_t keys = std::min(count_max - found->size(), kKeysPerRequest - 1) + 1;
     // Version 2 of this call has tokens with '+', which libcurl 8.14 signs wrongly (curl #20543).
     http_client::Query query = {{"delimiter", "/"},

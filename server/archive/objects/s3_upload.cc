@@ -21,11 +21,11 @@ constexpr size_t kPartsMax = 10'000;
 // Leaves room for an object that is larger than expected.
 constexpr size_t kPartsPlanned = 8'000;
 constexpr size_t kEtagBytesMax = 256;
-// AbortIdleUploads makes up for a failure.
+// For the destructor's abort. If it fails, AbortIdleUploads cleans up later.
 constexpr aws::RetryPolicy kSingleAttempt = {1, std::chrono::seconds(2), {}};
 // S3 may take minutes to join the parts.
 constexpr aws::RetryPolicy kJoining = {aws::kPatient.attempts, std::chrono::minutes(10),
-                                  aws::kPatient.window};
+                                       aws::kPatient.window};
 
 absl::Status Abort(aws::Bucket* bucket, const std::string& name, const std::string& id,
                    const aws::RetryPolicy& retry_policy) {
@@ -62,7 +62,7 @@ class S3Upload final : public Upload {
   }
 
  private:
-  // An upload that somebody has aborted is no missing object.
+  // NotFound here means that somebody has aborted the upload, and not that an object is missing.
   void Keep(const absl::Status& status) {
     status_ = absl::IsNotFound(status) ? absl::UnavailableError(status.message()) : status;
   }
@@ -71,7 +71,8 @@ class S3Upload final : public Upload {
     return aws::Named(bucket_->Describe(name_), absl::FailedPreconditionError(why));
   }
 
-  absl::StatusOr<http_client::Response> Put(http_client::Query query, const aws::RetryPolicy& retry_policy) {
+  absl::StatusOr<http_client::Response> Put(http_client::Query query,
+                                            const aws::RetryPolicy& retry_policy) {
     return bucket_->Send({name_, std::move(query), {.method = "PUT", .body = part_}, retry_policy});
   }
 

@@ -66,7 +66,8 @@ absl::Status LogReader::Advance() {
 
 absl::StatusOr<std::vector<raft::EntryRef>> LogReader::EntriesAfter(
     raft::Index after, const std::vector<age::Identity>& identities) const {
-  // Such an object may be for an older key than the backup.
+  // Do not decrypt an object that is not needed. It may be encrypted for an older key than the
+  // backup.
   if (link().end().index() <= after.value()) return std::vector<raft::EntryRef>();
   if (link().end().index() - after.value() > link().entries()) {
     return absl::DataLossError(

@@ -41,7 +41,7 @@ class LogReader {
   const Link& link() const { return current_.link; }
 
   size_t body_bytes() const { return body_.size(); }
-  // Those of the current object after the entry `after`.
+  // The entries of the current object that follow the entry `after`.
   absl::StatusOr<std::vector<raft::EntryRef>> EntriesAfter(
       raft::Index after, const std::vector<age::Identity>& identities) const;
 
@@ -59,7 +59,7 @@ class LogReader {
   size_t reads_max_;
   // Follows the sizes of the recent objects.
   uint64_t expected_bytes_ = 1 << 20;
-  // From next_ on.
+  // The reads that have begun, for the objects from next_ on.
   std::deque<Read> ahead_;
   HashedLink current_;
   std::string body_;

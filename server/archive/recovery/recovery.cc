@@ -65,7 +65,7 @@ absl::Status NoBackup(const Target& target, const Catalog& catalog) {
                    " has no full backup. No moment can be reached"));
 }
 
-// One attempt, from one backup.
+// One attempt to reach the target: loads one backup, and applies the log after it.
 class Replay {
  public:
   Replay(const RecoveryOptions& options, const Manifest& backup, uint64_t last_link, Pin* pin,
@@ -117,7 +117,7 @@ class Replay {
         absl::StrCat(backup_.name(), " has a later write, of ", TimeText(time_ms)));
   }
 
-  // OK at the target.
+  // Returns OK when the state has reached the target.
   absl::Status ApplyLog() {
     const bool wants_end = !target_.revision.has_value() && !target_.time_ms.has_value();
     LogReader reader(options_.store, backup_.first_link(), last_link_);
@@ -187,7 +187,7 @@ absl::StatusOr<Recovered> RecoverUpTo(TimeCut* cut, const RecoveryOptions& optio
   const std::vector<Manifest> backups = BackupsFor(options, *cut, catalog.backups(), head);
   if (backups.empty()) return NoBackup(options.target, catalog);
   const TimeCut unused = *cut;
-  // The log has reached each backup, even if its end is missing now.
+  // The log objects up to each backup have existed, even if the end of the log is missing now.
   const uint64_t last_link = std::max(head.number(), catalog.backups().back().last_link());
   std::vector<absl::Status> faults = catalog.faults();
   // An older backup would meet the same fault in the log.
@@ -262,7 +262,7 @@ absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::str
     TimeCut cut(time_ms, stretch);
     if (!steps.empty() && options.target.timeline != 0 && !cut.Overlaps(options.target.timeline))
       return absl::NotFoundError("another timeline");
-    // The next replay needs its directory.
+    // Close the last result, because the next replay reuses its directory.
     recovered.machine = nullptr;
     ASSIGN_OR_RETURN(recovered, RecoverUpTo(&cut, options, catalog, chain.head(), &pin, directory));
     store::Match match = cut.match();

@@ -4,8 +4,7 @@
 //
 // Threads: one.
 // Errors:  those of the store and the disk. If the moment cannot be reached, the text names the
-// cause
-//          and the last moment that can.
+//          cause and the last moment that can.
 
 #pragma once
 
@@ -30,7 +29,7 @@ struct Target {
   std::optional<int64_t> revision;
   // The state before the first later write.
   std::optional<int64_t> time_ms;
-  // 0: the newest one that has begun by that moment, and is not abandoned.
+  // 0: the newest timeline that has begun by that moment, and is not abandoned.
   uint32_t timeline = 0;
   // Not 0 if `time_ms` stands for this long ago.
   int64_t ago_ms = 0;
@@ -47,15 +46,15 @@ struct RecoveryOptions {
 };
 
 struct Recovered {
-  // It is flushed.
+  // The recovered state, already flushed.
   std::unique_ptr<store::KvMachine> machine;
   Manifest backup;
   Point point;
-  // The timeline that had the archive at this time.
+  // The newest timeline of the archive at the time of the recovery.
   uint64_t newest_timeline_id = 0;
   // The highest revision of all timelines.
   int64_t highest_revision = 0;
-  // If `backup` is of a provisional timeline: that of the silent owner.
+  // If `backup` belongs to a provisional timeline: the timeline of the silent owner. Otherwise 0.
   uint32_t silent_timeline = 0;
   // Why backups were passed over.
   std::vector<absl::Status> faults;
@@ -64,7 +63,8 @@ struct Recovered {
 // `directory` gets the state, and must not exist.
 absl::StatusOr<Recovered> Recover(const RecoveryOptions& options, const std::string& directory);
 
-// Internal if the state is at the end of `link`, and differs from what the cluster had there.
+// Checks a replay. Errors: Internal if the state is damaged, or is at the end of `link` and differs
+// from what the cluster had there.
 absl::Status CheckReplayed(const store::KvMachine& machine, const Link& link);
 
 }  // namespace server::archive

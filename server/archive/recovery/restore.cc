@@ -40,8 +40,10 @@ uint64_t RequestHash(const Target& target, const store::ImportOptions& import) {
   return hash.value();
 }
 
-// That of the owner, if the same request has restored it, and it still waits for this member. The
-// owner's own timeline must then change neither the moment nor the bump. Otherwise only `request`.
+// Members of one cluster may be restored at different times. If the same request has restored the
+// archive's owner, and the owner still waits for this member, this returns the owner's lineage. So
+// the owner's new timeline changes neither the moment nor the bump. Otherwise only the field
+// `request` is set.
 absl::StatusOr<Lineage> LineageToJoin(const RecoveryOptions& recovery,
                                       const store::ImportOptions& import, const std::string& name) {
   const base::SystemClock clock;

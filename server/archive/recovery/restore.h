@@ -14,7 +14,7 @@
 
 namespace server::archive {
 
-// The results have no machine any more.
+// In both results, Recovered::machine is null.
 absl::StatusOr<Recovered> RestoreDirectory(const RecoveryOptions& recovery,
                                            const RestoreOptions& options, Restored* restored);
 absl::StatusOr<Recovered> RestoreBackupFile(const RecoveryOptions& recovery,

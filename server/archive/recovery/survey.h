@@ -38,7 +38,7 @@ struct Survey {
 // Reads only the manifests, the header at the end of each run, and the names after the last backup.
 absl::StatusOr<Survey> ListArchive(ObjectStore* store);
 
-// Slows a reading down. It is called with each log object, and with each piece of a full backup.
+// Limits the rate of VerifyArchive, which calls it for each log object and each piece of a backup.
 using Pace = std::function<absl::Status(uint64_t bytes, bool is_request)>;
 
 // Reads and checks every object. Without identities, encrypted ones are checked by their checksums.

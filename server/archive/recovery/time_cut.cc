@@ -39,8 +39,8 @@ absl::StatusOr<store::ClockSteps> StepsAround(const RecoveryOptions& options,
   const auto is_older = [&](const Manifest& backup) {
     return backup.point().time_ms() <= options.target.time_ms;
   };
-  // From the backup before the first that is newer or out of order, to the one after the last
-  // older.
+  // The scan begins at the backup before the first one that is newer than the target or out of
+  // order. It ends at a backup after the last one that is older than the target.
   auto begin = backups.begin();
   while (std::next(begin) != backups.end() && is_older(*begin) && is_older(begin[1]) &&
          begin->point().time_ms() <= begin[1].point().time_ms())
@@ -60,7 +60,7 @@ absl::StatusOr<store::ClockSteps> StepsAround(const RecoveryOptions& options,
   for (const auto& step : head.steps()) {
     if (step.to().link() <= first) *steps.Add() = step;
   }
-  // The replay reports a fault that matters.
+  // Ignore a damaged object here. The replay reports it if it needs that object.
   if (absl::Status read = ScanSteps(options, first, last, &steps); !IsFaultOfObject(read))
     RETURN_IF_ERROR(read);
   for (const auto& step : head.steps()) {

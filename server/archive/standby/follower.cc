@@ -16,7 +16,7 @@ namespace server::archive {
 namespace {
 
 Link LastOf(const StandbyState& state, raft::Index in_log) {
-  // Otherwise the log was damaged, and has been cut.
+  // If the Raft log ends before state.last(), it was damaged and cut. Then begin at the backup.
   if (state.has_last() && state.last().end().index() <= in_log.value()) return state.last();
   const Manifest& backup = state.backup();
   Link link;
@@ -55,7 +55,7 @@ absl::StatusOr<bool> Follower::Step() {
 }
 
 absl::Status Follower::Realign(Chain* chain) {
-  // It stands for the backup.
+  // No object was taken yet: last_ only stands for the backup.
   if (!last_.has_body_crc()) return absl::OkStatus();
   const absl::StatusOr<HashedLink> now = ReadLink(store_, last_.number());
   if (absl::IsDataLoss(now.status()) || (now.ok() && Seal(now->link) == Seal(last_)))

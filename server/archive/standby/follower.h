@@ -31,11 +31,11 @@ class Follower {
   // Says that the objects up to this one must exist.
   void Expect(uint64_t last_link) { reader_.Expect(last_link); }
 
-  // An archive that has lost its end gets the same entries again, in other objects. This goes back
-  // to an object that the state has all of, if last() is no longer in the archive.
+  // If the archive has lost its end, the primary uploads the same entries again in other objects.
+  // So if last() is gone, this goes back to an object whose entries the state has all applied.
   absl::Status Realign(Chain* chain);
 
-  // The last object that was taken. Before the first, one that stands for the backup.
+  // The last object that was applied. Before the first one, a link made from the backup's manifest.
   const Link& last() const { return last_; }
 
  private:

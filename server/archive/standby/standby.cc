@@ -21,7 +21,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr base::Duration kPollPause = milliseconds(250);
-// Without writes for this time, a standby looks as seldom as the members do.
+// After this time without writes, a standby polls less often.
 constexpr base::Duration kIdleAfter = std::chrono::seconds(10);
 constexpr int kPollsPerHead = 8;
 // A forced promotion waits this long for the next byte.
@@ -29,7 +29,7 @@ constexpr base::Duration kForcedPatience = std::chrono::seconds(8);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
 constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
 
-// A standby that is further behind keeps its objects from expiring.
+// A standby that is more log objects behind than this pins them, so that they do not expire.
 constexpr uint64_t kPinnedBehind = 10;
 
 // The primary may have gone on without the archive. A promotion skips more revisions than it can
@@ -43,7 +43,7 @@ absl::Status WithForceHint(const absl::Status& status) {
                        ". --force promotes what the standby has, without any later writes")};
 }
 
-// What the silence of the primary leaves open, or nothing.
+// For a primary that has not answered: returns why it may still take writes, or "".
 std::string PromotionWarning(const Chain& chain) {
   const Link& head = chain.head();
   if (head.place() != 0 && head.place() != chain.location_id()) {
@@ -103,7 +103,8 @@ std::optional<base::Duration> Standby::Step() {
   // An operator must be able to promote a standby that is stuck.
   if (state_.has_caught_up() || followed_at_ + kStuckAfter < parts_.clock->Now()) may_serve_ = true;
   if (status.ok() && !more.ok()) {
-    // The process has ended during a promotion.
+    // The process has ended during a promotion, after it had taken the archive. Finish the
+    // promotion.
     if (OwnsArchive() && absl::IsOutOfRange(more.status())) {
       status = Commit(chain_.head().end().revision(), /*has_archive=*/true);
     } else if (!absl::IsUnavailable(more.status())) {
@@ -145,7 +146,7 @@ absl::Status Standby::NoteProgress() {
   const uint64_t taken = follower_.last().number();
   const bool is_behind = taken + kPinnedBehind < chain_.head().number();
   if (!is_behind) pin_.Release();
-  // The pin of a standby that is stuck must end.
+  // Without progress, do not renew the pin. A stuck standby must not keep objects forever.
   if (taken == state_.last().number()) return absl::OkStatus();
   if (is_behind) pin_.Hold(taken);
   *state_.mutable_last() = follower_.last();
@@ -306,7 +307,7 @@ void Standby::GiveUpIfSilent(base::Worker* done) {
 }
 
 absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
-  // A restart opens the store again.
+  // If the watchdog has cancelled the store, only a restart opens it again.
   absl::Cleanup reopen = [this] {
     if (has_given_up_) parts_.restart();
   };
@@ -322,7 +323,7 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   absl::Status taken;
   UntilNotAborted([&] {
     taken = TakeArchive(force, response.mutable_warning());
-    // A fenced primary still archives its logins.
+    // Retry a lost race after a hand-over too, because a fenced primary still archives its logins.
     return force || chain_.head().handed_over() ? taken : absl::OkStatus();
   }).IgnoreError();
   watchdog.Stop();

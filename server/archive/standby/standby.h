@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// standby.h: the role of a server with --standby-of.
+// standby.h: the role of a server with --standby-of. It applies the archive of another cluster, the
+// primary, and serves reads. A promotion makes it a new cluster that replaces the primary.
 //
 // Threads: one of its own follows the archive.
 
@@ -38,7 +39,8 @@ class Standby final : public Role {
   Standby(Parts parts, std::unique_ptr<ObjectStore> store, StandbyState state);
 
   void Start() override;
-  // A full backup alone has the values and the rights of hours ago.
+  // False until the standby has caught up or is stuck. A full backup alone has old values and
+  // rights.
   bool MayServe() const override { return may_serve_; }
   void Stop() override;
   StatusResponse Status() const override;
@@ -51,7 +53,8 @@ class Standby final : public Role {
   // Returns the pause before the next step, or nothing before a restart.
   std::optional<base::Duration> Step();
 
-  // Closes the store if nothing arrives for a while, until `done` is stopped.
+  // The watchdog of a forced promotion: cancels the store if nothing arrives for a while. Runs
+  // until `done` is stopped.
   void GiveUpIfSilent(base::Worker* done);
   // These require work_mutex_.
   base::Duration PollPause() const;
@@ -59,10 +62,12 @@ class Standby final : public Role {
   absl::Status PollHead();
   absl::Status NoteProgress();
   absl::Status CatchUp();
-  // Loads a backup that is beyond the place where the follower is stuck, if there is one.
+  // If the follower is stuck, loads a full backup from after that point, if there is one.
   absl::Status Reload();
   absl::Status TakeArchive(bool force, std::string* warning);
+  // The revision at which the promoted cluster begins.
   absl::StatusOr<int64_t> FirstRevision(Answer answer) const;
+  // Makes the promotion durable, and restarts the server as a cluster.
   absl::Status Commit(int64_t revision, bool has_archive);
 
   // True if an earlier attempt has taken the archive.

@@ -109,7 +109,7 @@ absl::Status FinishPromotion(const Config& config, const DataDir& directory, Sta
   self.set_name(config.name);
   self.set_data_dir_uuid(state->data_dir_uuid());
   for (const std::string& url : config.initial_advertise_peer_urls) self.add_peer_urls(url);
-  // The engine would create an empty one.
+  // Opening the engine would create an empty state in place of the missing one.
   if (!Exists(directory.state(1))) return absl::DataLossError(directory.state(1) + " is missing");
   ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(directory.state(1)));
   options.known.set_origin(store::Ancestry::PROMOTED);
@@ -198,7 +198,7 @@ absl::StatusOr<StandbyState> PrepareStandby(const Config& config, ObjectStore* s
   ASSIGN_OR_RETURN(StandbyState state, std::move(found));
   ASSIGN_OR_RETURN(const auto directory, DataDir::Open(config.data_dir));
   if (state.stage() != StandbyState::LOADED) DataDir::RemoveAll(config.data_dir + kStagedState);
-  // Older releases would take it for a member's.
+  // Without this, an older release would take the directory for that of a member.
   RETURN_IF_ERROR(directory->RaiseFormat(base::kNewestFormat));
   const bool has_identity = Exists(directory->meta()) || Exists(config.data_dir + "/meta-copy");
   if (state.stage() == StandbyState::EMPTY ||

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// watched_store.h: counts the signs of life of an ObjectStore, to tell a slow one from a silent
-// one.
+// watched_store.h: counts the activity of an ObjectStore, to tell a slow store from a dead one.
 
 #pragma once
 

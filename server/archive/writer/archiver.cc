@@ -98,12 +98,13 @@ void Archiver::ArchiveLog() {
     const store::KvMachine& machine = *parts_.source.machine;
     if (absl::IsFailedPrecondition(more.status()) && log_.relation() == Relation::kFormerOwner &&
         !machine.fenced()) {
-      // Then the fence holds on all members, also without the archive. The next step tries again.
+      // Another cluster owns the archive now. A fence in the log stops writes on all members, also
+      // on those that cannot reach the archive. After a failure, the next step tries again.
       if (SetFence(*parts_.gate, true).ok())
         LOG(WARNING) << "cluster fenced by_timeline=" << log_.head().timeline();
     }
     lock.unlock();
-    // Never 0, so that a switch gets the lock.
+    // The pause is never 0, so that HandOver and Claim can get the lock.
     const base::Duration pause =
         more.value_or(false) ? base::Duration::zero() : due - parts_.gate->Now();
     stops = log_worker_.StopsWithin(std::max<base::Duration>(pause, std::chrono::milliseconds(1)));
@@ -134,7 +135,7 @@ void Archiver::ShareHead() {
   parts_.set_superseded(relation == Relation::kFormerOwner);
   const bool is_owner = log_.CheckOwner().ok();
   consent_attempts_.Note(is_owner ? CheckConsent(log_.head()) : absl::OkStatus());
-  // With the last archived entry, which CheckOwner compares.
+  // Keep the last archived entry too, because CheckOwner compares it with the archive.
   if (is_owner) parts_.keep_log_after(raft::Index(log_.head().end().index() - 1));
   const std::lock_guard lock(mutex_);
   head_ = is_owner ? log_.head() : Link();
@@ -190,7 +191,7 @@ StatusResponse Archiver::Status() const {
   status.set_window_ms(head_.window_ms());
   status.set_verified_at_ms(head_.verification().succeeded_at_ms());
   status.set_verify_interval_ms(parts_.verifier.interval / std::chrono::milliseconds(1));
-  // Otherwise nothing would ever clear it.
+  // While verification is off, nothing would ever clear an old fault. So it is not shown.
   if (status.verify_interval_ms() != 0)
     status.set_damage(base::AsUtf8(head_.verification().fault()));
   if (first_backup_.run_id() == head_.run_id()) {
@@ -248,10 +249,11 @@ absl::StatusOr<SwitchResponse> Archiver::HandOver() {
 
 absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
   const std::lock_guard lock(log_mutex_);
-  // First, so that no standby counts on a hand-over that has ended.
+  // Update the archive before the fence is lifted, so that no standby trusts an ended hand-over.
   const absl::Status claimed = UntilNotAborted([&] {
     absl::Status tried = log_.Claim(force);
-    // The leader of a restored cluster asks too. Each new question would end the other one.
+    // The leader of a restored cluster asks the owner too. Wait, or each new question would abort
+    // the other one.
     if (absl::IsAborted(tried) && log_.head().is_question())
       parts_.source.wait(std::chrono::seconds(8));
     return tried;
@@ -266,7 +268,8 @@ absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
                      claimed.message()));
   }
   RETURN_IF_ERROR(SetFence(*parts_.gate, false));
-  // This entry also removes the note of a hand-over that another member has finished meanwhile.
+  // Archiving the entry that lifts the fence also removes the note of a hand-over, which another
+  // member may have finished meanwhile.
   if (claimed.ok()) log_attempts_.Note(Drain());
   LOG(WARNING) << "archive claimed timeline=" << response.timeline();
   return response;

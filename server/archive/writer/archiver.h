@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// archiver.h: the role of a member with --archive-url.
+// archiver.h: the role of a member with --archive-url. It uploads the log and full backups, and
+// verifies the archive.
 //
 // Threads: one of its own each for the log, for full backups and for verifying. No write waits for
 // them.
@@ -29,7 +30,7 @@ class Archiver final : public Role {
   struct Parts {
     RecordsOptions records;
     base::Duration interval{};
-    // Without Source::wait and the last two of both options.
+    // The Archiver itself sets source.wait, and `head`, `end_run` and `report` in the options.
     Source source;
     BackupArchiverOptions backups;
     VerifierOptions verifier;
@@ -40,7 +41,7 @@ class Archiver final : public Role {
 
   Archiver(Parts parts, std::unique_ptr<ObjectStore> store);
 
-  // Waits briefly for the first look, so that an old primary takes no write after a restart.
+  // Waits briefly for the first poll, so that a replaced primary takes no write after a restart.
   void Start() override;
   // Waits briefly for the last entries to reach the archive.
   void Stop() override;
@@ -59,7 +60,9 @@ class Archiver final : public Role {
   // These require log_mutex_.
   absl::Status Poll();
   absl::StatusOr<bool> StepLog(LogArchiver::Urgency urgency);
+  // Archives all entries that this member has applied so far.
   absl::Status Drain();
+  // Passes the head to the other threads, and tells the member whether it has been replaced.
   void ShareHead();
   SwitchResponse MakeSwitchResponse() const;
 
@@ -85,7 +88,7 @@ class Archiver final : public Role {
   mutable std::mutex mutex_;
   // Empty unless this cluster owns the archive.
   Link head_;
-  // The first one of the newest run that has any.
+  // The first full backup of the newest run that has any.
   Manifest first_backup_;
   mutable Lag lag_;
 

@@ -23,7 +23,7 @@ namespace server::archive {
 namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::minutes(5);
-// Lists are most of what an idle archive would cost.
+// A round lists the backups, and lists are most of what an idle archive would cost.
 constexpr int kPollsPerIdleRound = 300;
 // Between two rounds, only the new log objects are listed. That finds an archive that was emptied.
 constexpr base::Duration kCheckInterval = std::chrono::seconds(10);
@@ -66,7 +66,7 @@ bool BackupArchiver::IsDue(const Link& head, const std::vector<age::Recipient>& 
     return true;
   // A backup from the future shows that a clock was wrong. It must not delay the next one.
   const std::chrono::milliseconds age(std::abs(source_.calendar_ms() - newest->point().time_ms()));
-  // Ticks alone are no reason, but a long log of leases or users is.
+  // The few entries of an idle cluster need no new backup, but a long log of leases or users does.
   constexpr uint64_t kShortLog = 10'000;
   const Point& saved = newest->point();
   const Point& end = head.end();
@@ -90,7 +90,7 @@ absl::Status BackupArchiver::Step() {
     if (!is_on_duty || now < check_due_ || head.end().revision() == checked_revision_)
       return absl::OkStatus();
     absl::Status checked = CheckLog(head, std::max(checked_link_, NewestOf(head)->first_link()));
-    // It may only have expired.
+    // A missing object may only have expired. The full round below decides that.
     if (!absl::IsDataLoss(checked)) return checked;
   }
   const bool had_backup = NewestOf(head) != nullptr;
@@ -113,7 +113,7 @@ absl::Status BackupArchiver::Step() {
   }
   round_at_ = now;
   round_revision_ = head.end().revision();
-  // Until now, the round has covered the check.
+  // The round has included the check of the log.
   if (is_on_duty) checked_revision_ = round_revision_;
   return absl::OkStatus();
 }
@@ -142,7 +142,7 @@ absl::Status BackupArchiver::CopyState(const std::string& directory, Manifest* b
   ASSIGN_OR_RETURN(const base::Format format, store::ReadFormat(*engine));
   *backup->mutable_point() = PointOf(numbers, time_ms);
   backup->set_format(format);
-  // With the key of tokens, a reader of the archive could log in to the cluster.
+  // With the key that signs tokens, a reader of the archive could log in to the cluster.
   const store::WriteOperation erase = {
       .family = store::Family::kAuth, .is_delete = true, .key = store::kAuthTokenKeyName};
   engine->Write({&erase, 1});

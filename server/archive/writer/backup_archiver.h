@@ -25,9 +25,9 @@ namespace server::archive {
 
 struct BackupArchiverOptions {
   base::Duration interval{};
-  // 0: that of the archive.
+  // 0: use the window that the archive has recorded.
   base::Duration window{};
-  // For checkpoints. It must be on the disk of the state.
+  // Gets the checkpoints. It must be on the disk of the state.
   std::string work_directory;
   std::function<bool()> is_short_of_space;
   base::JobPace* pace = nullptr;
@@ -43,14 +43,14 @@ class BackupArchiver {
 
   absl::Status Step();
 
-  // The next step writes a full backup, on duty or not. Threads: any.
+  // Makes the next step write a full backup, even if that is another member's job. Threads: any.
   void Request() { is_requested_ = true; }
 
   // As of the last step.
   const std::vector<Manifest>& backups() const { return catalog_.backups(); }
 
  private:
-  // 0 while the archive has none.
+  // 0 while neither the flag nor the archive gives a window.
   base::Duration WindowOf(const Link& head) const;
   bool IsRoundDue(const Link& head) const;
   const Manifest* NewestOf(const Link& head) const;
@@ -70,7 +70,7 @@ class BackupArchiver {
   uint64_t checked_link_ = 0;
   int64_t checked_revision_ = 0;
   base::TimePoint check_due_;
-  // Of the last round.
+  // The time and the revision of the last round: a step that has listed all backups.
   base::TimePoint round_at_ = base::TimePoint::min();
   int64_t round_revision_ = 0;
 };

@@ -43,7 +43,7 @@ uint64_t Expiry::NewestOlderThan(base::Duration age, const Link& head, const Cat
     if (std::chrono::milliseconds(head.elapsed_ms() - after->link.elapsed_ms()) < age) break;
     before = std::exchange(newest, backup.first_link());
   }
-  // The newest one may be the damaged object.
+  // After a failed verification, keep one more backup, because the newest may be the damaged one.
   return head.verification().fault().empty() ? newest : before;
 }
 
@@ -63,7 +63,7 @@ absl::StatusOr<uint64_t> Expiry::FirstPinned() {
     if (now < seen_at + kPinLife) {
       first = std::min(first, FirstLinkOf(name));
     } else {
-      // It may belong to another user. It has ended anyway.
+      // The deletion may fail if the pin belongs to another user. The pin no longer counts anyway.
       store_->Delete({&name, 1}).IgnoreError();
     }
   }
@@ -110,7 +110,8 @@ absl::Status Expiry::Run(const Link& head, base::Duration window, Catalog* catal
       std::ranges::find(catalog->backups(), first_kept, &Manifest::first_link)->point();
   size_t backups = 0;
   size_t others = 0;
-  // A recovery pins before it reads the manifests. So it misses these, or the second look sees it.
+  // Delete the manifests first, and then list the pins again. A recovery pins before it reads the
+  // manifests. So either it does not see these backups, or the second list has its pin.
   absl::Status deleted = DeleteBackupsBefore(first_kept, IsManifestName, &backups);
   if (deleted.ok() || absl::IsPermissionDenied(deleted)) {
     first_kept = std::clamp(FirstPinned().value_or(0), overdue, first_kept);

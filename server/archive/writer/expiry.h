@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// expiry.h: deletes what has left the window of an archive.
+// expiry.h: deletes the objects that only moments older than --archive-window need.
 //
 // Only Link.elapsed_ms and the monotonic clock decide that. A calendar can be wrong by years.
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// fence.h: raises and lifts the fence of the cluster.
+// fence.h: raises and lifts the fence, which makes all members refuse writes.
 //
 // Threads: any that may wait.
 
@@ -13,11 +13,12 @@
 
 namespace server::archive {
 
-// Returns when this member has applied it. Errors: FailedPrecondition if the cluster's format has
-// no fence; those of a write.
+// Returns when this member has applied the change. Errors: FailedPrecondition if the cluster's
+// format has no fence; those of a write.
 absl::Status SetFence(const Gate& gate, bool fenced);
 
-// Source::mark_log. It passes a fence, in each format. Errors: those of a write.
+// Implements Source::mark_log. It works in each format, also behind a fence. Errors: those of a
+// write.
 absl::Status MarkLog(const Gate& gate);
 
 // The role of a member without --archive-url.

@@ -21,13 +21,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// How long other members leave the archive to the leader. The second is for slow work.
+// How long a follower waits for the leader to append, before it appends itself. kLongPatience is
+// for slow work.
 constexpr base::Duration kFollowerPatience = seconds(1);
 constexpr base::Duration kLongPatience = seconds(10);
 // Another member may still have the entries that this one lacks.
 constexpr base::Duration kGapPatience = seconds(3);
 constexpr uint64_t kSetUpObjects = 4;
-// A look that is almost due must not wait for one more turn.
+// A poll that is almost due must not wait for one more step.
 constexpr base::Duration kTickSlack = milliseconds(20);
 
 // The mark of an applied entry's term. 0 if the state has none.
@@ -103,7 +104,8 @@ Facts LogArchiver::GatherFacts(bool is_current) const {
   } else if (found == Relation::kCopy) {
     facts.asker += facts.cluster.seat(0);
   } else if (head().has_unasked()) {
-    // Such a timeline keeps the refusals of earlier ones, but a restore may be repeated.
+    // A timeline without consent keeps the refusals of earlier ones. A repeated restore must still
+    // be allowed to ask, so it gets a new id.
     facts.asker += head().timeline_id();
   }
   return facts;
@@ -111,7 +113,8 @@ Facts LogArchiver::GatherFacts(bool is_current) const {
 
 absl::Status LogArchiver::Poll() {
   RETURN_IF_ERROR(chain_.Refresh());
-  // Without a window nothing expires, and the log must not wait for old manifests.
+  // Errors are ignored: unreadable manifests must not hold up the log, and until the window is
+  // known nothing expires.
   notes_.See(head()).IgnoreError();
   return absl::OkStatus();
 }
@@ -122,17 +125,18 @@ base::Duration LogArchiver::IdlePollInterval() const {
 
 bool LogArchiver::MaySkipStep() {
   const raft::NodeStatus node = source_.status();
-  // An asker waits only for as long as the head tells it.
+  // A cluster in AskOwner waits only as long as the head announces, so poll within that time.
   base::Duration pause =
       std::min(IdlePollInterval(), kIdlePollInterval + milliseconds(head().upload_ms()) * 3 / 2);
   if (Leads(node) && pause <= kIdlePollInterval) pause /= 2;
   const base::TimePoint now = source_.clock->Now();
   const absl::StatusOr<Point> applied = source_.Applied();
   // After a write, a cluster must learn at once that it is replaced.
-  const bool may_skip =
-      now < polled_at_ + (pause - kTickSlack) && node.leader == leader_ && !head().is_question() &&
-      !source_.machine->fenced() && damaged_run_ != head().run_id() && applied.ok() &&
-      applied->revision() == head().end().revision() && !IsObjectDue(node, *applied, Urgency::kWhenDue);
+  const bool may_skip = now < polled_at_ + (pause - kTickSlack) && node.leader == leader_ &&
+                        !head().is_question() && !source_.machine->fenced() &&
+                        damaged_run_ != head().run_id() && applied.ok() &&
+                        applied->revision() == head().end().revision() &&
+                        !IsObjectDue(node, *applied, Urgency::kWhenDue);
   if (may_skip) due_since_ = now;
   return may_skip;
 }
@@ -148,7 +152,7 @@ absl::StatusOr<bool> LogArchiver::Step(Urgency urgency) {
     seen_at_ = due_since_ = source_.clock->Now();
   const uint64_t found = seen_;
   const absl::Status advanced = Advance(urgency);
-  // The interval counts from the next turn, even if that has no look.
+  // The interval counts from the next step, even if that step is skipped.
   if (std::exchange(seen_, head().number()) != head().number()) {
     seen_at_ = began + (interval_ > kPollInterval ? kPollInterval : base::Duration::zero());
     due_since_ = source_.clock->Now();
@@ -183,7 +187,7 @@ absl::Status LogArchiver::Advance(Urgency urgency) {
   const raft::NodeStatus node = source_.status();
   const Facts facts = GatherFacts();
   const Relation found = RelationOf(head(), facts.cluster);
-  // An older state may not know the history, or the directories of the other members.
+  // A stale state may not know the incarnation, or the directories of the other members.
   if (found != Relation::kOwner && found != Relation::kFormerOwner &&
       (node.leader == raft::kNobody || applied.term != node.term)) {
     due_since_ = source_.clock->Now();
@@ -211,7 +215,8 @@ absl::Status LogArchiver::Advance(Urgency urgency) {
 
 absl::Status LogArchiver::Claim(bool force) {
   RETURN_IF_ERROR(Poll());
-  // Without the mark, a copy that is merely ahead would take the new timeline for its own.
+  // Without a random entry, a copy of this cluster that is merely ahead would take the new timeline
+  // for its own.
   RETURN_IF_ERROR(source_.mark_log());
   const Facts facts = GatherFacts(/*is_current=*/true);
   const Order order = force ? Order::kForcedClaim : Order::kClaim;
@@ -278,7 +283,7 @@ void LogArchiver::FillWriterFields(Link* link) {
   link->set_place(chain_.location_id());
   notes_.Fill(link);
   link->set_look_ms(static_cast<uint32_t>(IdlePollInterval() / milliseconds(1)));
-  // Askers of all releases wait for twice this time.
+  // AskOwner waits for twice this time, in all releases.
   link->set_upload_ms(static_cast<uint32_t>(
       (upload_time_ + (IdlePollInterval() - kIdlePollInterval) * 2 / 3) / milliseconds(1)));
   if (link->run_start() != link->number()) return;
@@ -286,9 +291,9 @@ void LogArchiver::FillWriterFields(Link* link) {
   if (const auto crc = OwnCrc(raft::Index(link->end().index()))) link->set_entry_crc(*crc);
 }
 
-// The answer has no entries, which could take too long.
+// The answer carries no entries, because their upload could outlast the asker's timeout.
 absl::Status LogArchiver::AnswerQuestion(const raft::NodeStatus& node, const Point& applied) {
-  // A cluster without a quorum must not keep its standby from taking over.
+  // A cluster without a quorum must not block the promotion of its standby.
   if (node.leader == raft::kNobody) return absl::OkStatus();
   Link answer = chain_.Next();
   if (head().handed_over()) {
@@ -302,15 +307,16 @@ absl::Status LogArchiver::AnswerQuestion(const raft::NodeStatus& node, const Poi
   return chain_.Append(std::move(answer));
 }
 
-bool LogArchiver::IsObjectDue(const raft::NodeStatus& node, const Point& applied, Urgency urgency) const {
+bool LogArchiver::IsObjectDue(const raft::NodeStatus& node, const Point& applied,
+                              Urgency urgency) const {
   const base::TimePoint now = source_.clock->Now();
   const Point& end = head().end();
   // The first full backup waits for the log, and a new owner writes records of its own.
   const bool is_setting_up =
       head().number() < head().run_start() + kSetUpObjects && applied.revision() == end.revision();
   const bool entries_are_due = applied.index() > end.index() &&
-                               (urgency == Urgency::kAtOnce || !end.has_live_bytes() || is_setting_up ||
-                                seen_at_ + interval_ <= now + kPollInterval);
+                               (urgency == Urgency::kAtOnce || !end.has_live_bytes() ||
+                                is_setting_up || seen_at_ + interval_ <= now + kPollInterval);
   const bool heartbeat_is_due =
       node.leader != raft::kNobody &&
       (chain_.is_broken() || notes_.has_pending_report() || seen_at_ + kHeartbeatInterval <= now);
@@ -322,7 +328,7 @@ absl::Status LogArchiver::Continue(const raft::NodeStatus& node, Urgency urgency
   ASSIGN_OR_RETURN(const Point applied, source_.Applied());
   if (head().is_question() && !chain_.is_broken()) {
     RETURN_IF_ERROR(AnswerQuestion(node, applied));
-    // Any object would count as the answer.
+    // Append nothing else, because the asker would take any object for the answer.
     if (head().is_question() && head().handed_over() && source_.machine->fenced())
       return absl::OkStatus();
   }

@@ -2,8 +2,8 @@
 //
 // log_archiver.h: appends a member's applied entries to the archive.
 //
-// These are the same on all members, and an append is a compare-and-set. So any member may append.
-// The leader does, and another one steps in if the archive stands still.
+// Applied entries are the same on all members, and an append is a compare-and-set. So any member
+// may append. Normally the leader does, and another member steps in if the archive stands still.
 //
 // Threads: one at a time.
 // Errors:  those of the store; FailedPrecondition if the archive is not this cluster's.
@@ -27,6 +27,7 @@ namespace server::archive {
 
 class LogArchiver {
  public:
+  // kAtOnce appends pending entries without waiting for the interval or for the leader.
   enum class Urgency { kWhenDue, kAtOnce };
 
   LogArchiver(Source source, RecordsOptions records, ObjectStore* store, base::Duration interval,
@@ -43,16 +44,16 @@ class LogArchiver {
   const Link& head() const { return chain_.head(); }
   Relation relation() const;
 
-  // Looks, and appends one object if that is due. True if the next step must not wait.
+  // Polls, and appends one object if that is due. True if the next step must not wait.
   absl::StatusOr<bool> Step(Urgency urgency);
 
-  // True if a step can be left out, because the cluster is idle and the last look is recent.
+  // True if the cluster is idle and the last poll is recent.
   bool MaySkipStep();
   UpkeepNotes& notes() { return notes_; }
   // The archive has lost an object of that run, so the next step notes a gap. Threads: any.
   void EndRun(uint64_t run_id) { damaged_run_ = run_id; }
 
-  // OK if the archive has a beginning of this member's log.
+  // OK if this cluster owns the archive, and the archived log is a prefix of this member's log.
   absl::Status CheckOwner() const;
 
   // Requires: CheckOwner. Errors: also Aborted if the head has moved.
@@ -62,7 +63,7 @@ class LogArchiver {
   absl::Status Claim(bool force);
 
  private:
-  // `is_current`: this member has applied all that was committed before the last look.
+  // `is_current`: this member has applied all that was committed before the last poll.
   Facts GatherFacts(bool is_current = false) const;
   // Where the log of the owner, or of the silent owner, ends in the archive.
   struct LogEnd {
@@ -71,6 +72,7 @@ class LogArchiver {
     std::optional<uint32_t> crc;
   };
   LogEnd EndOf(Relation relation) const;
+  // True if this cluster's log lacks the archived entry at `end`, so that the two have forked.
   bool LacksEntryAt(const LogEnd& end, bool is_current) const;
 
   absl::Status Advance(Urgency urgency);
@@ -84,7 +86,7 @@ class LogArchiver {
   absl::Status Append(const Point& applied, std::span<const raft::EntryRef> entries);
   absl::Status AppendGap(Link link, const Point& applied, const absl::Status& cause);
 
-  // At most one body of those after the head. Errors: OutOfRange, DataLoss.
+  // Reads the entries after the head, as many as fit into one object. Errors: OutOfRange, DataLoss.
   absl::StatusOr<std::vector<raft::EntryRef>> ReadEntries(const Point& applied) const;
 
   // True if an object has been due for that long, and nobody has written one.
@@ -102,7 +104,8 @@ class LogArchiver {
   UpkeepNotes notes_;
   // The last head that this process has seen, if it was this cluster's.
   Link owned_;
-  // The last timeline that this process has seen the cluster own, and the applied term of then.
+  // The last timeline that this process has seen the cluster own, and the applied term at that
+  // time.
   std::pair<uint32_t, raft::Term> owned_in_;
   std::atomic<uint64_t> damaged_run_ = 0;
   base::Duration upload_time_{};
@@ -112,7 +115,7 @@ class LogArchiver {
   uint64_t seen_ = UINT64_MAX;
   base::TimePoint seen_at_;
   base::TimePoint due_since_;
-  // The beginning of the last step, if that has found all in order, and the leader of then.
+  // When the last step began, or min() if that step found a problem, and the leader at that time.
   base::TimePoint polled_at_ = base::TimePoint::min();
   raft::NodeId leader_;
 };

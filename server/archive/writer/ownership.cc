@@ -17,7 +17,8 @@ absl::Status Refusal(const Parts&... parts) {
 }
 
 absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
-  // A cluster asks once. Otherwise a trial restore would step in at each hiccup of the owner.
+  // A cluster asks once. Otherwise a trial restore would take the archive at each short outage of
+  // the owner.
   const bool may_ask = !WasRefused(head, facts.asker);
   switch (RelationOf(head, facts.cluster)) {
     case Relation::kEmpty:
@@ -38,8 +39,8 @@ absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
       if (may_ask) return Move::kAskAndTakeProvisionally;
       break;
     case Relation::kUnrelated:
-      // One leader has led all the time, so the restore cannot have had this cluster's addresses.
-      // Old disks that are put back begin a new term.
+      // The cluster is still in the term in which it owned the archive. So its quorum has run all
+      // the time, and the restore must be in another network. Old disks would begin a new term.
       if (!facts.is_fenced && WasDisplaced(head, facts.cluster, facts.timeline_of_term))
         return Move::kTakeBack;
       if (facts.lineage.timeline_id() != head.timeline_id()) break;
@@ -58,7 +59,7 @@ bool HasConsentOf(const Owner& owner, const Facts& facts) {
   return std::ranges::count(facts.ancestry.replaced(), owner.history()) > 0;
 }
 
-// A copied disk has the owner's member list and history too, so neither is enough.
+// A copied disk has the owner's member list and incarnation too, so neither proves a restore.
 bool Replaces(const Facts& facts, const Owner& owner) {
   const Owner& cluster = facts.cluster;
   if (IsSameIncarnation(cluster, owner) || ShareADirectory(cluster, owner)) return false;
@@ -145,7 +146,8 @@ absl::StatusOr<Move> Decide(const Link& head, const Facts& facts, Order order) {
         ". To switch back, keep this directory, and start a standby on another one. "
         "--force goes on without the writes of that timeline, and may use its revisions again");
   }
-  // A supervisor may have started the members on empty disks. The standby would drop the last copy.
+  // A supervisor may have started the members on empty disks. If that cluster took the archive, a
+  // standby would drop the last copy of the data.
   if (!facts.was_restored && facts.revision < head.end().revision()) {
     return Refusal("this cluster has revision ", facts.revision, ", but the archive has ",
                    MomentText(head.end()),

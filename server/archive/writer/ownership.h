@@ -15,14 +15,15 @@
 
 namespace server::archive {
 
+// How a cluster relates to the archive's newest link.
 enum class Relation {
   kEmpty,
   kOwner,
   // Another cluster has begun a provisional timeline while this one did not answer.
   kSilentOwner,
-  // It is fenced.
+  // The cluster has been replaced, and must refuse writes.
   kFormerOwner,
-  // It has the owner's history, but other addresses.
+  // The cluster has the owner's incarnation, but other addresses, as with a copied disk.
   kCopy,
   kUnrelated,
 };
@@ -35,13 +36,14 @@ struct Facts {
   Owner cluster;
   store::Ancestry ancestry;
   datum::archive::Lineage lineage;
+  // The id under which this cluster calls AskOwner.
   uint64_t asker = 0;
   int64_t revision = 0;
   bool was_restored = false;
   bool is_fenced = false;
-  // The archive has entries of this history that this cluster lacks.
+  // The archive has entries of this incarnation that this cluster lacks.
   bool has_forked = false;
-  // The cluster had an archive at this URL, and this process has seen it there.
+  // The first: the cluster had an archive at this URL. The second: this process has seen it there.
   bool had_archive = false;
   bool has_seen_archive = false;
   // The timeline that this process has seen the cluster own in the present Raft term, or 0.
@@ -50,7 +52,7 @@ struct Facts {
 
 enum class Move {
   kContinue,
-  // Goes on after a gap, in an archive that has vanished.
+  // The archive has vanished. Writes it again, with a gap.
   kRecreate,
   kConfirm,
   // Calls ReplaceSilentOwner.
@@ -71,7 +73,7 @@ bool Replaces(const Facts& facts, const Owner& owner);
 
 Relation RelationOf(const Link& head, const Owner& cluster);
 
-// FailedPrecondition with advice, unless the archive has a beginning of this cluster's log.
+// FailedPrecondition with advice, unless the cluster owns the archive and its log has not forked.
 absl::Status CheckOwnership(const Link& head, const Facts& facts);
 
 // Errors: FailedPrecondition with advice, if the cluster must leave the archive alone.

@@ -2,8 +2,8 @@
 //
 // records.h: makes a cluster and its archive remember each other.
 //
-// The history gets the archive's id and highest revision, and the archive gets the history's
-// restore names. The URL is in each data directory, because members may mount a share differently.
+// The ancestry gets the archive's id and highest revision, and the archive gets each --restore-id
+// that was used. The URL is in each data directory, because members may mount a share differently.
 //
 // Threads: one at a time.
 // Errors:  those of the store and the disk.
@@ -26,7 +26,7 @@ namespace server::archive {
 struct RecordsOptions {
   std::string url;
   std::string data_dir;
-  // Those of the data directory. Before format 7, the history has none.
+  // The restore ids in the data directory. Before format 7, the ancestry has none.
   std::vector<std::string> restore_ids;
   // server::ChangeAncestry.
   std::function<absl::Status(absl::FunctionRef<void(store::Ancestry*)>)> change_ancestry;
@@ -36,10 +36,11 @@ class Records {
  public:
   Records(RecordsOptions options, std::string data_dir_uuid, ObjectStore* store);
 
-  // False for a history's first archive, and if this member has got a new URL.
+  // False for an incarnation's first archive, and if this member has got a new URL.
   bool HadArchive(const store::Ancestry& ancestry) const;
 
-  // Remembers that a timeline has another log, because the entry that shows this may be released.
+  // Saves that the timeline's log differs from this member's. The entry that proves this may be
+  // released later.
   absl::Status NoteFork(const Link& head, uint32_t timeline) {
     return WriteFile(head.archive_id() + timeline);
   }
@@ -59,7 +60,7 @@ class Records {
   ObjectStore* const store_;
   std::optional<std::string> last_url_;
   uint64_t fork_ = 0;
-  // The names that this run has got. After a gap, the archive may have lost them.
+  // The restore ids that were written during this run. After a gap, the archive may have lost them.
   uint64_t run_id_ = 0;
   std::set<std::string> noted_;
 };

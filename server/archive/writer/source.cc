@@ -14,7 +14,7 @@
 namespace server::archive {
 namespace {
 
-// Each log object repeats them.
+// Each log object repeats the ancestors, so it names only the newest.
 constexpr int kNamedAncestorsMax = 4;
 
 // Without the scheme, so that a member stays the same when it gets TLS. 0 for a default.

@@ -20,13 +20,14 @@
 namespace server::archive {
 
 struct Source {
-  // Its applied state. Errors: Unavailable if that is lost.
+  // The position of the member's state. Errors: Unavailable if the state is lost.
   absl::StatusOr<Point> Applied() const;
 
-  // Those that its state and its flags give. A lost state gives fewer.
+  // The facts that follow from the member's state and flags. A lost state gives fewer.
   Facts ReadFacts() const;
 
-  // Errors: also FailedPrecondition if there are none, and the archive of `head` is encrypted.
+  // The keys to encrypt for. Errors: also FailedPrecondition if there are none, and the archive of
+  // `head` is encrypted.
   absl::StatusOr<std::vector<age::Recipient>> RecipientsFor(const Link& head) const;
 
   uint64_t cluster_id = 0;

@@ -18,7 +18,8 @@ UpkeepNotes::UpkeepNotes(base::Duration window, ObjectStore* store, const base::
     : flag_ms_(window / milliseconds(1)), store_(store), clock_(clock), origin_(clock->Now()) {}
 
 absl::Status UpkeepNotes::See(const Link& head) {
-  // Another writer may have counted less. To catch up would make its objects seem older.
+  // Continue from the elapsed time of another writer, even if it has counted less. Catching up
+  // would make its objects seem older, so that they would expire early.
   if (std::exchange(seen_, head.number()) != head.number() &&
       filled_ != std::pair(seen_, head.elapsed_ms()))
     origin_ = clock_->Now() - milliseconds(head.elapsed_ms());
@@ -28,8 +29,8 @@ absl::Status UpkeepNotes::See(const Link& head) {
       report_.reset();
   }
   if (head.window_ms() != 0 || flag_ms_ != 0 || first_window_ms_ != 0) return absl::OkStatus();
-  // Release 0.3 notes no window. It would have deleted the oldest backup if the next one were
-  // outside.
+  // Release 0.3 notes no window, so estimate it. The second backup must be within that window, or
+  // that release would have deleted the oldest one.
   constexpr int64_t kDefaultMs = std::chrono::hours(168) / milliseconds(1);
   constexpr int64_t kLongestMs = std::chrono::years(100) / milliseconds(1);
   Catalog catalog(store_);
@@ -42,7 +43,7 @@ absl::Status UpkeepNotes::See(const Link& head) {
 }
 
 void UpkeepNotes::Fill(Link* link) {
-  // Another object may have come since the look.
+  // Another object may have come since the poll.
   if (link->number() == seen_ + 1) {
     link->set_elapsed_ms((clock_->Now() - origin_) / milliseconds(1));
     filled_ = {link->number(), link->elapsed_ms()};
@@ -57,7 +58,7 @@ void UpkeepNotes::Fill(Link* link) {
 }
 
 void UpkeepNotes::Report(datum::archive::Verification verification) {
-  // So it differs from the last one, even with the same fault.
+  // The -1 makes the report differ from the archive's last one, even with the same fault.
   verification.set_elapsed_ms(-1);
   const std::lock_guard lock(mutex_);
   report_ = std::move(verification);

@@ -23,9 +23,9 @@ class UpkeepNotes {
   // `window` is --archive-window, or 0. The pointers must outlive this object.
   UpkeepNotes(base::Duration window, ObjectStore* store, const base::Clock* clock);
 
-  // Must follow each look. Errors: those of the store.
+  // Must be called after each poll. Errors: those of the store.
   absl::Status See(const Link& head);
-  // `link` follows that head.
+  // Writes the notes into `link`, which follows the head of the last See.
   void Fill(Link* link);
 
   void Report(datum::archive::Verification verification);
@@ -38,7 +38,7 @@ class UpkeepNotes {
   const base::Clock* const clock_;
   // For an archive that has no window.
   int64_t first_window_ms_ = 0;
-  // When the elapsed time was 0, if it had never stood still.
+  // The clock's time minus the archive's elapsed time.
   base::TimePoint origin_;
   uint64_t seen_ = 0;
   // The number and the elapsed time of the last link that this member has filled.

@@ -15,9 +15,9 @@
 namespace server::archive {
 namespace {
 
-// Before the first reading of an archive, and after one that the store has ended.
+// The wait before an archive's first verification, and after one that a store error has ended.
 constexpr base::Duration kShortInterval = std::chrono::hours(1);
-// So the budget limits the requests too.
+// Each log object counts as at least this size, so that the rate also limits the requests.
 constexpr uint64_t kRequestBytes = 64 << 10;
 // Each later log object repeats the text.
 constexpr size_t kFaultBytesMax = 400;

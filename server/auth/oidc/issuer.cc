@@ -66,7 +66,7 @@ void Issuer::Run() {
     std::vector<std::function<void()>> served = std::exchange(waiting_, {});
     lock.unlock();
     const absl::Status fetched = Fetch();
-    // Only now, because the provider may have withdrawn one of them.
+    // Saved keys are only a fallback, because the provider may have withdrawn one of them.
     if (!fetched.ok() && text_of_keys_.empty()) UseSavedKeys().IgnoreError();
     lock.lock();
     if (!stopping_) {

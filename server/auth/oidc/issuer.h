@@ -31,7 +31,7 @@ class Issuer {
     std::shared_ptr<const WebKeys> keys = std::make_shared<WebKeys>();
     // Null before the first success.
     std::shared_ptr<const Discovery> discovery;
-    // Of the last fetch. Unavailable, with a text for clients.
+    // The result of the last fetch: OK, or Unavailable with a text for clients.
     absl::Status failure;
     uint64_t failures = 0;
   };

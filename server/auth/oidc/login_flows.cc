@@ -106,7 +106,7 @@ absl::StatusOr<signon::BeginCodeResponse> LoginFlows::BeginCode(
   ASSIGN_OR_RETURN(const auto discovery, Discover());
   const std::string& url = discovery->authorization_url;
   if (url.empty()) return NotOffered("authorization_endpoint with https");
-  // The member draws and hashes, because browsers give SHA-256 only to pages with TLS.
+  // The member makes the PKCE values, because browsers offer SHA-256 only to pages with TLS.
   signon::BeginCodeResponse response;
   response.set_state(Unguessable());
   signon::CodeGrant* const grant = response.mutable_grant();
@@ -192,7 +192,7 @@ absl::StatusOr<signon::TokenResponse> LoginFlows::Token(const signon::TokenReque
     if (response.lacks_groups()) return response;
   }
   ASSIGN_OR_RETURN(response, Accept(TextOf(answer, "id_token"), request.code().nonce()));
-  // Without a new one, the old one stays valid (RFC 6749, section 6).
+  // Without a new refresh token, the old one stays valid (RFC 6749, section 6).
   std::string next = TextOf(answer, "refresh_token");
   if (!next.empty() && client == LoginClient::kDevice && !settings.device_client_id.empty())
     next.insert(0, kDeviceMark);

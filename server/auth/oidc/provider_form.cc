@@ -17,8 +17,8 @@ namespace {
 
 enum class ClientProof { kInForm, kBasicAndId, kOnlyBasic };
 
-// Discovery does not tell these apart. Dex reads a device's secret only from the form, and does not
-// say so. Okta refuses the id beside Basic, which others need.
+// Discovery does not tell which proof a provider takes. Dex reads a device's secret only from the
+// form, and does not say so. Okta refuses the client id beside Basic, but others need it.
 std::vector<ClientProof> ProofsToTry(const Discovery& discovery, const std::string& url,
                                      bool has_secret) {
   using enum ClientProof;
@@ -99,7 +99,7 @@ absl::StatusOr<ProviderAnswer> PostForm(Issuer* issuer, const Discovery& discove
   for (const ClientProof proof : ProofsToTry(discovery, url, !secret->empty())) {
     absl::StatusOr<ProviderAnswer> answer = PostOnce(issuer, url, form, proof, id, *secret);
     if (!answer.ok()) return issuer->Unavailable(answer.status());
-    // A grant is not used up by one of these.
+    // These errors do not use up the grant, so the next proof can be tried.
     if (answer->error != "invalid_request" && !answer->error.ends_with("_client")) return answer;
     if (first.error.empty()) first = *std::move(answer);
   }

@@ -22,7 +22,7 @@
 namespace server::oidc {
 namespace {
 
-// Each has a thread.
+// Each issuer has a thread.
 constexpr size_t kIssuersMax = 16;
 constexpr size_t kIssuerNameBytesMax = 32;
 constexpr size_t kSecretBytesMax = 16 << 10;

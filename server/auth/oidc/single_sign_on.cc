@@ -16,7 +16,7 @@ void SingleSignOn::Start(const State* state) {
   if (issuers().empty()) return;
   for (const auto& issuer : issuers()) issuer->Start();
   expiry_.Repeat("token expiry", [this, state, seconds_off = 0]() mutable {
-    // A new member needs a moment to learn that it is on.
+    // A new member needs a moment to learn that authentication is on.
     constexpr int kWarningSeconds = 10;
     seconds_off = state->auth_enabled() ? 0 : seconds_off + 1;
     LOG_IF(WARNING, seconds_off == kWarningSeconds)

@@ -26,7 +26,7 @@ void StreamExpiry::Add(const std::shared_ptr<rpc::Stream>& stream) {
   const auto text = TokenIn(*stream);
   const auto result = text ? verifier_->Verify(*text) : std::nullopt;
   if (!result) return;
-  // Also with a refused token: a stream of watches stays open then, and the token may become valid.
+  // Follow a refused token too: a stream of watches stays open, and the token may become valid.
   std::lock_guard lock(mutex_);
   added_.push_back({stream, result->value_or(nullptr)});
 }

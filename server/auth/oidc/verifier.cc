@@ -41,12 +41,12 @@ std::optional<Verifier::Result> Verifier::Verify(std::string_view text) const {
     auto caller = token->Check(issuer->settings(), *known.keys, unix_seconds_());
     if (caller.ok()) {
       std::lock_guard lock(mutex_);
-      // Tokens that are still in use are checked again.
+      // A full cache is simply emptied. Tokens that are still in use are then verified again.
       if (verified_.size() >= kVerifiedMax) verified_.clear();
       return verified_[hash] = std::make_shared<const VerifiedToken>(
                  VerifiedToken{*std::move(caller), token->expires_at(), issuer, known.keys});
     }
-    // The first entry that has the token's key gives the best reason.
+    // The first issuer that has the token's key gives the best reason for the refusal.
     if (has_met_key) continue;
     has_met_key = !token->LacksKeyIn(*known.keys);
     if (has_met_key || !refusal) refusal = caller.status();

@@ -53,7 +53,7 @@ class Verifier final : public OutsideTokens {
   int64_t UnixSeconds() const { return unix_seconds_(); }
 
  private:
-  // The entries with the token's issuer and audience, or else the first one with its issuer.
+  // The configured issuers with the token's URL and audience, or else the first with its URL.
   std::vector<Issuer*> IssuersOf(const WebToken& token) const;
   std::vector<Issuer*> IssuersToAsk(std::string_view text) const;
   std::shared_ptr<const VerifiedToken> FindCached(const std::string& hash) const;

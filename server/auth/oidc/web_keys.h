@@ -37,7 +37,7 @@ class WebKeys {
     std::string id;
     // "RSA", or the name of a curve.
     std::string kind;
-    // Empty: all of its kind.
+    // Empty: the key fits each algorithm of its kind.
     std::string algorithm;
     std::shared_ptr<EVP_PKEY> key;
   };

@@ -23,9 +23,9 @@ namespace {
 
 // A token is used right after it was made, perhaps by a clock that is ahead. Its end has no leeway.
 constexpr int64_t kLeewaySeconds = 60;
-// That of a subject (OpenID Connect Core, section 2).
+// The limit of a subject (OpenID Connect Core, section 2).
 constexpr size_t kUserBytesMax = 255;
-// Each write carries them.
+// Each write carries the user's roles into the log.
 constexpr size_t kRolesMax = 64;
 
 // Takes only the canonical spelling, so that spaces and padding make no new token of an old one.
@@ -52,7 +52,7 @@ bool HasValue(const Json& claim, const std::string& wanted) {
 absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& issuer) {
   const Json& claim = ClaimAt(claims, issuer.name_claim);
   std::string name = claim.is_string() ? claim.get<std::string>() : "";
-  // A service account has no address.
+  // A service account has no e-mail address, so its subject is its name.
   if (claim.is_null() && issuer.subjects.contains(TextOf(claims, "sub")))
     name = TextOf(claims, "sub");
   if (name.empty() || name.size() > kUserBytesMax || base::Printable(name) != name) {
@@ -60,7 +60,7 @@ absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& iss
                                      ", with a printable text of up to ", kUserBytesMax, " bytes"));
   }
   if (claim.is_string() && &claim == &FieldOf(claims, "email")) {
-    // Okta says nothing about it, and Entra ID has its own claim.
+    // Okta does not say whether the address is verified, and Entra ID has its own claim for that.
     for (const char* mark : {"email_verified", "xms_edov"}) {
       const Json& verified = FieldOf(claims, mark);
       if (!verified.is_null() && !HasValue(verified, "true") && !HasValue(verified, "1"))
@@ -73,7 +73,7 @@ absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& iss
 }
 
 std::string PersonOf(const Json& claims) {
-  // Entra ID gives each client other subjects, but all the same object of a tenant.
+  // Entra ID gives one person a different subject for each client, but always the same object id.
   const bool is_object = !TextOf(claims, "tid").empty() && !TextOf(claims, "oid").empty();
   return base::HmacSha256(TextOf(claims, is_object ? "tid" : "iss"),
                           TextOf(claims, is_object ? "oid" : "sub"));
@@ -87,8 +87,8 @@ std::string PartyOf(const Json& claims) {
   return "";
 }
 
-// A service account borrows nobody's rights. The forms are those of RFC 9068, Auth0, Entra ID and
-// Keycloak.
+// True if the token is for the client's own service account, and so carries no person's rights. The
+// forms are those of RFC 9068, Auth0, Entra ID and Keycloak.
 bool IsOwnAccountOf(const std::string& party, const Json& claims) {
   const std::string subject = TextOf(claims, "sub");
   return subject == party || subject == party + "@clients" ||

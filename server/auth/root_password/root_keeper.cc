@@ -75,7 +75,7 @@ base::Duration RootKeeper::Step() {
     is_due_ = true;
     parts_.start_tasks->Begin(kRootTask);
   }
-  // Without writes, the password stays due, and the one in the state must do.
+  // A standby or a fenced cluster cannot write. It keeps root's present password until it can.
   const bool can_write = replica.mode() == ReplicaMode::kInCharge;
   if (is_due_ && can_write && !password_.empty()) return MakeNextChange();
   if (is_on.ok()) parts_.start_tasks->Finish(kRootTask);
@@ -143,7 +143,8 @@ bool RootKeeper::WaitForCurrentState() const {
   return promise.get_future().get() == raft::ReadOutcome::kReady;
 }
 
-// Apply would not check the auth revision after PublishAsServer, so a late command would win.
+// This does not use PublishAsServer. Apply would then skip the check of the auth revision, and a
+// late command could bring an old password back.
 absl::Status RootKeeper::Publish(const RootChange& change) const {
   std::promise<raft::PublishOutcome> promise;
   parts_.gate->replica().Publish(

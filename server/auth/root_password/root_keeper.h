@@ -60,11 +60,11 @@ class RootKeeper {
   base::TimePoint Deadline() const;
 
   const Parts parts_;
-  // The last good one. Empty if there was none.
+  // The last valid password from the file. Empty if there was none.
   std::string password_;
-  // The state has not been seen with password_ and authentication yet.
+  // True until the state has authentication on, and password_ is set or was found to be stale.
   bool is_due_ = false;
-  // The password was due, but may be stale.
+  // The file may be stale, so its password waits until the files of the other voters agree.
   bool waits_for_voters_ = false;
   // The password that is due came into the file while this member ran.
   bool file_has_changed_ = false;

@@ -21,7 +21,7 @@ namespace server {
 
 class StaleFile {
  public:
-  // kPresent also if root has no password to lose.
+  // How the file's password relates to root's. It is also kPresent if root has no password to lose.
   enum class Password : uint8_t { kPresent, kFormer, kUnknown };
 
   StaleFile(const State* state, const PeerPoll::Parts& peers);

@@ -16,8 +16,8 @@
 
 namespace server::aws {
 
-// Returns the top element, which lives in `document`. Errors: Unavailable unless it is `root`. The
-// page of some proxy must not pass for an empty list.
+// Returns the top element, which lives in `document`. Errors: Unavailable unless its name is
+// `root`, so that a proxy's error page does not pass for an empty list.
 absl::StatusOr<pugi::xml_node> ParseAnswer(const std::string& body, const char* root,
                                            pugi::xml_document* document);
 
@@ -29,7 +29,7 @@ absl::Status ErrorOf(int http_status, const pugi::xml_node& error, const std::st
 // Whether `status` is from an error with this Code.
 bool HasErrorCode(const absl::Status& status, const char* code);
 
-// Of a time in RFC 3339.
+// Parses a time in RFC 3339.
 std::optional<int64_t> UnixMsOf(const std::string& time);
 
 // Puts `what` in front of the text of an error.

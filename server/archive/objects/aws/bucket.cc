@@ -102,11 +102,11 @@ absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
   bool has_taken = false;
   if (const std::string* const url = url_) return SendTo(*url, call, &has_taken);
   absl::StatusOr<http_client::Response> response;
-  // The path goes first, because release 0.3 has used it.
+  // Try the URL with the bucket in its path first, because release 0.3 has used that form.
   for (const std::string* const url : {&location_.identity, &location_.bucket_url}) {
     response = SendTo(*url, call, &has_taken);
     const absl::Status& status = response.status();
-    // Any server answers some call without a name.
+    // A call for the bucket itself can succeed at a wrong URL, so it proves nothing.
     if (!call.name.empty() && (status.ok() || absl::IsNotFound(status))) url_ = url;
     if (has_taken || !(MayBlameCredentials(status) || absl::IsFailedPrecondition(status))) break;
   }
@@ -162,7 +162,7 @@ absl::Status Bucket::ForEachPage(BucketCall call, const char* root, const Marker
     last = call.query;
     for (const auto& [parameter, element] : markers) {
       const std::string marker = page.child_value(element.c_str());
-      // An empty one would begin the list again.
+      // An empty marker would begin the list again.
       if (!marker.empty()) call.query[parameter] = marker;
     }
   }

@@ -24,7 +24,7 @@ namespace server::aws {
 
 struct RetryPolicy {
   int attempts;
-  // Of one attempt (http_client::Request).
+  // The timeout of one attempt (see http_client::Request).
   base::Duration patience;
   // No attempt begins later than this after the first one.
   base::Duration window;

@@ -22,7 +22,7 @@ bool IsLocalAgent(const std::string& host) {
   return host == "localhost" || host == "[::1]" || host == "[fd00:ec2::23]";
 }
 
-// Keeps a user's name, so that a URI with one matches no host.
+// Does not strip "user@", so that a URI with a user matches no allowed host.
 std::string WithoutPort(absl::string_view authority) {
   const size_t colon = authority.rfind(':');
   const bool has_port = std::ranges::all_of(authority.substr(colon + 1), absl::ascii_isdigit);

@@ -15,7 +15,8 @@ absl::StatusOr<Credentials> CredentialCache::Get() {
   constexpr base::Duration kRenewalPause = std::chrono::minutes(1);
   std::unique_lock lock(mutex_);
   if (kept_.has_value() && clock_->Now() < renew_at_) return *kept_;
-  // The agents limit their rate, and a restore has many threads.
+  // Threads share one search, because credential services limit their rate, and a restore has many
+  // threads.
   if (const auto search = search_; search.valid()) {
     if (kept_.has_value()) return *kept_;
     lock.unlock();

@@ -130,7 +130,7 @@ absl::StatusOr<Credentials> AskContainerAgent(http_client::Client* http,
   return CredentialsInJson(response.body);
 }
 
-// Passing over a source would sign as somebody whom the operator has not meant.
+// Skipping to the next source would sign as an identity that the operator has not chosen.
 absl::Status Unsupported(const std::string& source) {
   return absl::PermissionDeniedError(
       absl::StrCat("credentials by ", source, " are not supported; use keys or a web identity"));

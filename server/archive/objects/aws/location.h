@@ -22,10 +22,11 @@ struct Location {
   std::string region;
   // Without '/' at its end.
   std::string bucket_url;
-  // The same for all addressing styles. Archives record its hash, so its form must stay.
+  // The bucket's URL in a form that does not depend on the addressing style. Archives record its
+  // hash, so this form must never change.
   std::string identity;
-  // Only the profile has put the bucket into the host name, so `identity` may be the URL that
-  // works.
+  // True if only the profile has put the bucket into the host name. If `bucket_url` does not work,
+  // `identity` may.
   bool may_need_path = false;
   Provider provider = Provider::kOther;
   // Empty: the system's authorities.
