@@ -19,14 +19,15 @@ namespace {
 
 // S3's limit for a page, and for one deletion.
 constexpr size_t kKeysPerRequest = 1000;
-// A read gives up after this many cuts in a row with less progress than that.
+// A read gives up after this many broken connections in a row that each brought fewer than
+// kGoodProgressBytes.
 constexpr int kEarlyCutsMax = 16;
 constexpr uint64_t kGoodProgressBytes = 1 << 20;
 
 class S3Store final : public ObjectStore {
  public:
   S3Store(const aws::Location& location, bool may_ask_instance)
-      : place_(base::Crc32c(location.identity + "/" + location.prefix)),
+      : location_id_(base::Crc32c(location.identity + "/" + location.prefix)),
         bucket_(location, may_ask_instance),
         creator_(&bucket_, location.provider) {}
 
@@ -43,7 +44,7 @@ class S3Store final : public ObjectStore {
 
   absl::Status Read(const std::string& name, uint64_t bytes_max,
                     const base::BytesSink& sink) override {
-    // People name the backups that they copy into a bucket.
+    // A backup file that an operator has copied into the bucket may have any plain name.
     if (name.find('/') != std::string::npos || name.empty() || name.starts_with('.'))
       RETURN_IF_ERROR(CheckObjectName(name));
     uint64_t done = 0;
@@ -83,7 +84,7 @@ class S3Store final : public ObjectStore {
     return aws::HasErrorCode(aborted, "NotImplemented") ? absl::OkStatus() : aborted;
   }
 
-  absl::StatusOr<uint64_t> Place() override { return place_; }
+  absl::StatusOr<uint64_t> LocationId() override { return location_id_; }
 
   void Cancel() override { bucket_.Cancel(); }
 
@@ -116,7 +117,7 @@ class S3Store final : public ObjectStore {
       after.resize(slash + 1);
     }
     if (found->size() == count_max) return absl::OkStatus();
-    // That folder may take one place of the page.
+    // Ask for one more key, because the page may list the folder of `after` again.
     const size_t keys = std::min(count_max - found->size(), kKeysPerRequest - 1) + 1;
     // Version 2 of this call has tokens with '+', which libcurl 8.14 signs wrongly (curl #20543).
     http_client::Query query = {{"delimiter", "/"},
@@ -142,7 +143,7 @@ class S3Store final : public ObjectStore {
   // Errors: also OutOfRange if the object has no byte at `from`, or the server goes on after `end`.
   absl::Status ReadRange(const std::string& name, uint64_t from, uint64_t end,
                          const base::BytesSink& sink) {
-    aws::BucketCall call = {.name = name, .effort = from == 0 ? aws::kBrief : aws::kPatient};
+    aws::BucketCall call = {.name = name, .retry_policy = from == 0 ? aws::kBrief : aws::kPatient};
     // Servers take the numbers as signed, and a range cannot be empty.
     const std::string last = end > INT64_MAX ? "" : absl::StrCat(std::max<uint64_t>(end, 1) - 1);
     if (from > 0 || !last.empty()) {
@@ -177,7 +178,7 @@ class S3Store final : public ObjectStore {
     body += "</Delete>";
     aws::BucketCall call = {.query = {{"delete", ""}}, .request = {.method = "POST", .body = body}};
     // Many keys take the server a while.
-    if (names.size() > 1) call.effort.patience = aws::kPatient.patience;
+    if (names.size() > 1) call.retry_policy.patience = aws::kPatient.patience;
     pugi::xml_document answer;
     const auto result = bucket_.Ask(call, "DeleteResult", &answer);
     // Google may lack this call, and says so with various codes.
@@ -195,7 +196,7 @@ class S3Store final : public ObjectStore {
     return absl::OkStatus();
   }
 
-  const uint64_t place_;
+  const uint64_t location_id_;
   aws::Bucket bucket_;
   S3Creator creator_;
 };

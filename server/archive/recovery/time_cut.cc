@@ -39,8 +39,8 @@ absl::StatusOr<store::ClockSteps> StepsAround(const RecoveryOptions& options,
   const auto is_older = [&](const Manifest& backup) {
     return backup.point().time_ms() <= options.target.time_ms;
   };
-  // From the backup before the first that is newer or out of order, to the one after the last
-  // older.
+  // The scan begins at the backup before the first one that is newer than the target or out of
+  // order. It ends at a backup after the last one that is older than the target.
   auto begin = backups.begin();
   while (std::next(begin) != backups.end() && is_older(*begin) && is_older(begin[1]) &&
          begin->point().time_ms() <= begin[1].point().time_ms())
@@ -60,7 +60,7 @@ absl::StatusOr<store::ClockSteps> StepsAround(const RecoveryOptions& options,
   for (const auto& step : head.steps()) {
     if (step.to().link() <= first) *steps.Add() = step;
   }
-  // The replay reports a fault that matters.
+  // Ignore a damaged object here. The replay reports it if it needs that object.
   if (absl::Status read = ScanSteps(options, first, last, &steps); !IsFaultOfObject(read))
     RETURN_IF_ERROR(read);
   for (const auto& step : head.steps()) {
@@ -98,10 +98,10 @@ bool TimeCut::Confirm(const Manifest& backup, ObjectStore* store) {
   const absl::StatusOr<HashedLink> before = ReadLink(store, backup.first_link());
   if (before.ok() && store::GoesBack(before->link.end().time_ms(), backup.point().time_ms()))
     return false;
-  return Pass(backup.point().time_ms());
+  return NoteTime(backup.point().time_ms());
 }
 
-bool TimeCut::Pass(int64_t time_ms) {
+bool TimeCut::NoteTime(int64_t time_ms) {
   is_reached_ |= time_ms >= time_ms_;
   if (time_ms > time_ms_) {
     match_.after_ms = std::min(match_.after_ms, time_ms);
@@ -118,7 +118,7 @@ size_t TimeCut::Count(const Link& link, std::span<const raft::EntryRef> entries)
     const int64_t position = PositionOf(link.timeline(), entries[i]->index.value());
     const bool precedes = position <= stretch_.begin.position();
     const int64_t taken_at = precedes ? 0 : TimeOf(*entries[i]);
-    is_final_ = position > stretch_.end.position() || (taken_at != 0 && !Pass(taken_at));
+    is_final_ = position > stretch_.end.position() || (taken_at != 0 && !NoteTime(taken_at));
     if (is_final_) return count;
     if (precedes || taken_at != 0) count = i + 1;
   }
@@ -129,7 +129,7 @@ size_t TimeCut::Count(const Link& link, std::span<const raft::EntryRef> entries)
     return count;
   }
   is_final_ = link.end().time_ms() - store::kDisorderMsMax > time_ms_;
-  return Pass(link.end().time_ms()) ? entries.size() : count;
+  return NoteTime(link.end().time_ms()) ? entries.size() : count;
 }
 
 }  // namespace server::archive

@@ -21,7 +21,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr base::Duration kPollPause = milliseconds(250);
-// Without writes for this time, a standby looks as seldom as the members do.
+// After this time without writes, a standby polls less often.
 constexpr base::Duration kIdleAfter = std::chrono::seconds(10);
 constexpr int kPollsPerHead = 8;
 // A forced promotion waits this long for the next byte.
@@ -29,7 +29,7 @@ constexpr base::Duration kForcedPatience = std::chrono::seconds(8);
 constexpr base::Duration kReloadPauseMax = std::chrono::minutes(5);
 constexpr base::Duration kStuckAfter = std::chrono::seconds(30);
 
-// A standby that is further behind keeps its objects from expiring.
+// A standby that is more log objects behind than this pins them, so that they do not expire.
 constexpr uint64_t kPinnedBehind = 10;
 
 // The primary may have gone on without the archive. A promotion skips more revisions than it can
@@ -43,10 +43,10 @@ absl::Status WithForceHint(const absl::Status& status) {
                        ". --force promotes what the standby has, without any later writes")};
 }
 
-// What the silence of the primary leaves open, or nothing.
-std::string DoubtOf(const Chain& chain) {
+// For a primary that has not answered: returns why it may still take writes, or "".
+std::string PromotionWarning(const Chain& chain) {
   const Link& head = chain.head();
-  if (head.place() != 0 && head.place() != chain.place()) {
+  if (head.place() != 0 && head.place() != chain.location_id()) {
     return "the primary has written to another folder or bucket. If this archive is a copy, the "
            "primary is not fenced: stop the primary, and the job that copies";
   }
@@ -90,8 +90,8 @@ std::optional<base::Duration> Standby::Step() {
   const std::lock_guard lock(work_mutex_);
   if (state_.stage() != StandbyState::FOLLOWING) return std::nullopt;
   absl::Status status;
-  if (parts_.clock->Now() >= look_due_) {
-    status = LookAtHead();
+  if (parts_.clock->Now() >= head_poll_due_) {
+    status = PollHead();
     status.Update(NoteProgress());
   }
   const absl::StatusOr<bool> more = status.ok() ? Follow() : status;
@@ -103,7 +103,8 @@ std::optional<base::Duration> Standby::Step() {
   // An operator must be able to promote a standby that is stuck.
   if (state_.has_caught_up() || followed_at_ + kStuckAfter < parts_.clock->Now()) may_serve_ = true;
   if (status.ok() && !more.ok()) {
-    // The process has ended during a promotion.
+    // The process has ended during a promotion, after it had taken the archive. Finish the
+    // promotion.
     if (OwnsArchive() && absl::IsOutOfRange(more.status())) {
       status = Commit(chain_.head().end().revision(), /*has_archive=*/true);
     } else if (!absl::IsUnavailable(more.status())) {
@@ -118,12 +119,12 @@ std::optional<base::Duration> Standby::Step() {
 
 base::Duration Standby::PollPause() const {
   const base::Duration of_members = milliseconds(follower_.last().look_ms());
-  if (of_members > kIdleLookInterval) return std::min(of_members, kHeartbeatInterval);
-  return parts_.clock->Now() < written_at_ + kIdleAfter ? kPollPause : kIdleLookInterval / 2;
+  if (of_members > kIdlePollInterval) return std::min(of_members, kHeartbeatInterval);
+  return parts_.clock->Now() < written_at_ + kIdleAfter ? kPollPause : kIdlePollInterval / 2;
 }
 
 // The follower alone cannot tell a missing object from one that is still to come.
-absl::Status Standby::LookAtHead() {
+absl::Status Standby::PollHead() {
   RETURN_IF_ERROR(chain_.Refresh());
   const Link& head = chain_.head();
   if (head.archive_id() != state_.backup().archive_id()) {
@@ -137,7 +138,7 @@ absl::Status Standby::LookAtHead() {
   }
   RETURN_IF_ERROR(follower_.Realign(&chain_));
   follower_.Expect(head.number());
-  look_due_ = parts_.clock->Now() + std::min(kPollsPerHead * PollPause(), kHeartbeatInterval);
+  head_poll_due_ = parts_.clock->Now() + std::min(kPollsPerHead * PollPause(), kHeartbeatInterval);
   return absl::OkStatus();
 }
 
@@ -145,7 +146,7 @@ absl::Status Standby::NoteProgress() {
   const uint64_t taken = follower_.last().number();
   const bool is_behind = taken + kPinnedBehind < chain_.head().number();
   if (!is_behind) pin_.Release();
-  // The pin of a standby that is stuck must end.
+  // Without progress, do not renew the pin. A stuck standby must not keep objects forever.
   if (taken == state_.last().number()) return absl::OkStatus();
   if (is_behind) pin_.Hold(taken);
   *state_.mutable_last() = follower_.last();
@@ -167,7 +168,7 @@ absl::Status Standby::Reload() {
   if (parts_.clock->Now() < reload_due_ || OwnsArchive()) return absl::OkStatus();
   Catalog catalog(store_.get());
   RETURN_IF_ERROR(catalog.Refresh());
-  reload_due_ = parts_.clock->Now() + kLookInterval;
+  reload_due_ = parts_.clock->Now() + kPollInterval;
   RETURN_IF_ERROR(chain_.Refresh());
   const auto found = std::find_if(
       catalog.backups().rbegin(), catalog.backups().rend(),
@@ -183,7 +184,7 @@ absl::Status Standby::Reload() {
   absl::Status staged = StageBackup(
       *parts_.config, store_.get(), newest, [this] { return promotion_waits_.load(); }, &state_);
   if (staged.ok()) parts_.restart();
-  reload_pause_ = std::clamp(2 * reload_pause_, kLookInterval, kReloadPauseMax);
+  reload_pause_ = std::clamp(2 * reload_pause_, kPollInterval, kReloadPauseMax);
   reload_due_ = parts_.clock->Now() + reload_pause_;
   return staged;
 }
@@ -236,7 +237,7 @@ absl::StatusOr<int64_t> Standby::FirstRevision(Answer answer) const {
 }
 
 absl::Status Standby::TakeArchive(bool force, std::string* warning) {
-  RETURN_IF_ERROR(force ? LookAtHead() : WithForceHint(LookAtHead()));
+  RETURN_IF_ERROR(force ? PollHead() : WithForceHint(PollHead()));
   absl::Status whole = CatchUp();
   if (OwnsArchive()) return absl::OkStatus();
   Answer answer = Answer::kNone;
@@ -251,7 +252,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   }
   if (parts_.storage->machine->lost()) return whole;
   if (!force) RETURN_IF_ERROR(WithForceHint(whole));
-  *warning = answer == Answer::kNone ? DoubtOf(chain_) : "";
+  *warning = answer == Answer::kNone ? PromotionWarning(chain_) : "";
   if (!whole.ok()) {
     absl::StrAppend(warning, warning->empty() ? "" : "; ",
                     "the archive has more than this server could take: ", whole.message());
@@ -265,7 +266,7 @@ absl::Status Standby::TakeArchive(bool force, std::string* warning) {
   Link link = chain_.Next();
   BeginTimeline(self_, start, &link);
   link.set_writer(state_.member_id());
-  link.set_place(chain_.place());
+  link.set_place(chain_.location_id());
   return chain_.Append(std::move(link));
 }
 
@@ -295,7 +296,7 @@ void Standby::GiveUpIfSilent(base::Worker* done) {
   uint64_t seen = UINT64_MAX;
   for (base::TimePoint due; !done->StopsWithin(kPollPause);) {
     const std::lock_guard lock(mutex_);
-    if (const uint64_t progress = store_->signs() + last_.number();
+    if (const uint64_t progress = store_->activity() + last_.number();
         std::exchange(seen, progress) != progress)
       due = parts_.clock->Now() + kForcedPatience +
             2 * milliseconds(std::max<int64_t>(int64_t{last_.upload_ms()} - last_.look_ms(), 0));
@@ -306,7 +307,7 @@ void Standby::GiveUpIfSilent(base::Worker* done) {
 }
 
 absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
-  // A restart opens the store again.
+  // If the watchdog has cancelled the store, only a restart opens it again.
   absl::Cleanup reopen = [this] {
     if (has_given_up_) parts_.restart();
   };
@@ -322,7 +323,7 @@ absl::StatusOr<SwitchResponse> Standby::Promote(bool force) {
   absl::Status taken;
   UntilNotAborted([&] {
     taken = TakeArchive(force, response.mutable_warning());
-    // A fenced primary still archives its logins.
+    // Retry a lost race after a hand-over too, because a fenced primary still archives its logins.
     return force || chain_.head().handed_over() ? taken : absl::OkStatus();
   }).IgnoreError();
   watchdog.Stop();

@@ -15,9 +15,9 @@
 namespace server::archive {
 namespace {
 
-// Before the first reading of an archive, and after one that the store has ended.
+// The wait before an archive's first verification, and after one that a store error has ended.
 constexpr base::Duration kShortInterval = std::chrono::hours(1);
-// So the budget limits the requests too.
+// Each log object counts as at least this size, so that the rate also limits the requests.
 constexpr uint64_t kRequestBytes = 64 << 10;
 // Each later log object repeats the text.
 constexpr size_t kFaultBytesMax = 400;
@@ -28,7 +28,7 @@ bool Verifier::IsDue(const Link& head) {
   const base::TimePoint now = source_.clock->Now();
   if (std::exchange(seen_, head.number()) != head.number()) seen_at_ = now;
   if (options_.interval == base::Duration::zero() || head.writer() != source_.member_id ||
-      now < rested_at_)
+      now < pause_ends_at_)
     return false;
   const base::Duration age =
       std::chrono::milliseconds(head.elapsed_ms() - head.verification().elapsed_ms()) +
@@ -53,7 +53,7 @@ absl::Status Verifier::Step() {
                : absl::CancelledError("the server stops");
   };
   absl::StatusOr<Survey> survey = VerifyArchive(store_, {}, base::IgnoreProgress, pay);
-  rested_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
+  pause_ends_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
   RETURN_IF_ERROR(survey.status());
   // Refused credentials are no damage.
   if (std::ranges::any_of(survey->faults, absl::IsPermissionDenied))

@@ -34,14 +34,14 @@ struct VerifiedToken {
 
 class Verifier final : public OutsideTokens {
  public:
-  using Verdict = absl::StatusOr<std::shared_ptr<const VerifiedToken>>;
+  using Result = absl::StatusOr<std::shared_ptr<const VerifiedToken>>;
 
   // The issuers keep their keys in `folder`.
   Verifier(const Settings& settings, const std::string& folder,
            std::function<int64_t()> unix_seconds);
 
   // Like CallerOf.
-  std::optional<Verdict> Verify(std::string_view text) const;
+  std::optional<Result> Verify(std::string_view text) const;
   // False if the token must be verified again.
   bool IsCurrent(const VerifiedToken& token) const;
 
@@ -53,10 +53,10 @@ class Verifier final : public OutsideTokens {
   int64_t UnixSeconds() const { return unix_seconds_(); }
 
  private:
-  // The entries with the token's issuer and audience, or else the first one with its issuer.
+  // The configured issuers with the token's URL and audience, or else the first with its URL.
   std::vector<Issuer*> IssuersOf(const WebToken& token) const;
   std::vector<Issuer*> IssuersToAsk(std::string_view text) const;
-  std::shared_ptr<const VerifiedToken> Recall(const std::string& hash) const;
+  std::shared_ptr<const VerifiedToken> FindCached(const std::string& hash) const;
 
   const std::function<int64_t()> unix_seconds_;
   std::vector<std::unique_ptr<Issuer>> issuers_;

@@ -77,7 +77,7 @@ http_client::Request Bucket::RequestOf(const std::string& url, const BucketCall&
     request.headers.push_back(
         absl::StrCat("Content-Type: application/", is_xml ? "xml" : "octet-stream"));
   }
-  request.patience = call.effort.patience;
+  request.patience = call.retry_policy.patience;
   request.response_bytes_max = kAnswerBytesMax;
   return request;
 }
@@ -102,11 +102,11 @@ absl::StatusOr<http_client::Response> Bucket::Send(const BucketCall& call) {
   bool has_taken = false;
   if (const std::string* const url = url_) return SendTo(*url, call, &has_taken);
   absl::StatusOr<http_client::Response> response;
-  // The path goes first, because release 0.3 has used it.
+  // Try the URL with the bucket in its path first, because release 0.3 has used that form.
   for (const std::string* const url : {&location_.identity, &location_.bucket_url}) {
     response = SendTo(*url, call, &has_taken);
     const absl::Status& status = response.status();
-    // Any server answers some call without a name.
+    // A call for the bucket itself can succeed at a wrong URL, so it proves nothing.
     if (!call.name.empty() && (status.ok() || absl::IsNotFound(status))) url_ = url;
     if (has_taken || !(MayBlameCredentials(status) || absl::IsFailedPrecondition(status))) break;
   }
@@ -122,7 +122,7 @@ absl::StatusOr<http_client::Response> Bucket::SendTo(const std::string& url, con
       return call.request.take(status, bytes);
     };
   }
-  const base::TimePoint end = clock_.Now() + call.effort.window;
+  const base::TimePoint end = clock_.Now() + call.retry_policy.window;
   base::Duration pause = kFirstPause;
   bool was_denied = false;
   for (int attempt = 1;; ++attempt) {
@@ -136,7 +136,7 @@ absl::StatusOr<http_client::Response> Bucket::SendTo(const std::string& url, con
     const bool may_work =
         absl::IsUnavailable(response.status()) ||
         (MayBlameCredentials(response.status()) && !std::exchange(was_denied, true));
-    if (!may_work || *has_taken || attempt == call.effort.attempts || clock_.Now() > end) {
+    if (!may_work || *has_taken || attempt == call.retry_policy.attempts || clock_.Now() > end) {
       return Named(absl::StrCat(request.method, " ", Describe(call.name)), response.status());
     }
     RETURN_IF_ERROR(http_.Pause(Jittered(pause)));
@@ -162,7 +162,7 @@ absl::Status Bucket::ForEachPage(BucketCall call, const char* root, const Marker
     last = call.query;
     for (const auto& [parameter, element] : markers) {
       const std::string marker = page.child_value(element.c_str());
-      // An empty one would begin the list again.
+      // An empty marker would begin the list again.
       if (!marker.empty()) call.query[parameter] = marker;
     }
   }
