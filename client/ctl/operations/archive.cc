@@ -28,7 +28,7 @@
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/open_store.h"
 #include "server/archive/recovery/restore.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 
 namespace client {
 namespace {
@@ -49,9 +49,9 @@ nlohmann::json JsonOf(const archive::Point& point) {
   return {{"revision", point.revision()}, {"time", archive::TimeText(point.time_ms())}};
 }
 
-void PrintWindowsAsJson(const archive::Survey& survey) {
+void PrintWindowsAsJson(const archive::Inventory& inventory) {
   auto windows = nlohmann::json::array();
-  for (const archive::Window& window : survey.windows) {
+  for (const archive::Window& window : inventory.windows) {
     auto backups = nlohmann::json::array();
     for (const archive::Manifest& backup : window.backups) {
       nlohmann::json& shown = backups.emplace_back(JsonOf(backup.point()));
@@ -66,10 +66,10 @@ void PrintWindowsAsJson(const archive::Survey& survey) {
   std::cout << nlohmann::json{{"windows", windows}} << "\n";
 }
 
-void PrintWindows(const archive::Survey& survey, OutputFormat format) {
-  if (format == OutputFormat::kJson) return PrintWindowsAsJson(survey);
+void PrintWindows(const archive::Inventory& inventory, OutputFormat format) {
+  if (format == OutputFormat::kJson) return PrintWindowsAsJson(inventory);
   Rows rows;
-  for (const archive::Window& window : survey.windows) {
+  for (const archive::Window& window : inventory.windows) {
     const archive::Manifest& first = window.backups[0];
     if (format != OutputFormat::kTable) {
       std::cout << "Timeline " << first.timeline() << ": " << archive::MomentText(first.point())
@@ -122,24 +122,24 @@ class Work {
 };
 
 Exit ListWindows(const Arguments& arguments, archive::ObjectStore* store) {
-  ASSIGN_OR_RETURN(const auto survey, archive::ListArchive(store));
-  PrintWindows(survey, arguments.format);
-  WarnOf(survey.faults);
+  ASSIGN_OR_RETURN(const auto inventory, archive::ListArchive(store));
+  PrintWindows(inventory, arguments.format);
+  WarnOf(inventory.faults);
   return kDone;
 }
 
 Exit VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& options) {
   Work work("archive verify", "percent");
-  const auto survey = archive::VerifyArchive(options.store, options.identities, [&](double done) {
+  const auto inventory = archive::VerifyArchive(options.store, options.identities, [&](double done) {
     return work.Count(static_cast<uint64_t>(100 * done), 100);
   });
   work.Finish();
-  RETURN_IF_ERROR(survey.status());
-  PrintWindows(*survey, arguments.format);
-  for (const absl::Status& fault : survey->faults) Fail(fault, kFailed);
-  if (!survey->faults.empty()) return kFailed;
+  RETURN_IF_ERROR(inventory.status());
+  PrintWindows(*inventory, arguments.format);
+  for (const absl::Status& fault : inventory->faults) Fail(fault, kFailed);
+  if (!inventory->faults.empty()) return kFailed;
   std::cerr
-      << (survey->head.encrypted() && options.identities.empty()
+      << (inventory->head.encrypted() && options.identities.empty()
               ? "All objects match their checksums. Give --identity-file to check that your key "
                 "opens them.\n"
               : "All objects are whole.\n");

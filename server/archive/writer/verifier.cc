@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/archive/layout/chain.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 
 namespace server::archive {
 namespace {
@@ -52,26 +52,26 @@ absl::Status Verifier::Step() {
                ? absl::OkStatus()
                : absl::CancelledError("the server stops");
   };
-  absl::StatusOr<Survey> survey = VerifyArchive(store_, {}, base::IgnoreProgress, pay);
+  absl::StatusOr<Inventory> inventory = VerifyArchive(store_, {}, base::IgnoreProgress, pay);
   pause_ends_at_ = source_.clock->Now() + std::min(options_.interval, kShortInterval);
-  RETURN_IF_ERROR(survey.status());
+  RETURN_IF_ERROR(inventory.status());
   // Refused credentials are no damage.
-  if (std::ranges::any_of(survey->faults, absl::IsPermissionDenied))
+  if (std::ranges::any_of(inventory->faults, absl::IsPermissionDenied))
     RETURN_IF_ERROR(ReadLink(store_, head.number()).status());
-  const bool lacks_backup = std::ranges::any_of(survey->faults, absl::IsFailedPrecondition);
+  const bool lacks_backup = std::ranges::any_of(inventory->faults, absl::IsFailedPrecondition);
   // Without damage, a full backup is due already, and another alert says so.
-  if (lacks_backup && survey->faults.size() == 1) return absl::OkStatus();
+  if (lacks_backup && inventory->faults.size() == 1) return absl::OkStatus();
   datum::archive::Verification result = head.verification();
-  if (survey->faults.empty()) {
+  if (inventory->faults.empty()) {
     result.clear_fault();
     result.set_succeeded_at_ms(source_.calendar_ms());
-    LOG(INFO) << "archive verified to=" << base::Quoted(MomentText(survey->head.end()));
+    LOG(INFO) << "archive verified to=" << base::Quoted(MomentText(inventory->head.end()));
   } else {
-    result.set_fault(std::string(survey->faults[0].message().substr(0, kFaultBytesMax)));
+    result.set_fault(std::string(inventory->faults[0].message().substr(0, kFaultBytesMax)));
   }
-  for (const absl::Status& fault : survey->faults)
+  for (const absl::Status& fault : inventory->faults)
     LOG(ERROR) << "archive damaged error=" << base::Quoted(fault.message());
-  options_.report(std::move(result), survey->needs_backup || lacks_backup);
+  options_.report(std::move(result), inventory->needs_backup || lacks_backup);
   return absl::OkStatus();
 }
 

@@ -22,7 +22,7 @@ namespace {
 constexpr size_t kBlockingThreads = 8;
 constexpr size_t kBlockingJobsMax = 10'000;
 
-std::string StoredHash(const State* state, const std::string& name) {
+std::string StoredHash(const server::State* state, const std::string& name) {
   const auto users = state->auth();
   const auto* const user = users->Find(name);
   return user == nullptr ? "" : user->record.password();

@@ -39,7 +39,7 @@ class Frontend {
   // All pointers must outlive the frontend.
   struct Parts {
     const server::Gate* gate = nullptr;
-    const State* state = nullptr;
+    const server::State* state = nullptr;
     const base::Clock* clock = nullptr;
     // The methods for all clients. The frontend calls them, and adds Listen and Beat.
     server::MethodRegistry* methods = nullptr;
@@ -100,7 +100,7 @@ class Frontend {
   void AddRetentionRule();
 
   const server::Gate* const gate_;
-  const State* const state_;
+  const server::State* const state_;
   const std::function<absl::Status()> check_open_;
   KnownPasswords passwords_;
   std::atomic<uint64_t> config_changes_ = 0;

@@ -26,14 +26,14 @@ void KeysOfListen(const ListenRequest& request, server::RequestKeys* keys) {
   for (const std::string& topic : request.keys()) keys->AddRange(topic, EndOfTopic(topic));
 }
 
-constexpr Method kListen = {
+constexpr server::Method kListen = {
     .path = kListenMethod,
     .right = server::MethodRight::kUser,
     .keys = server::kKeysBy<ListenRequest, KeysOfListen>,
     .audited_fields = "keys",
 };
 
-constexpr Method kBeat = {
+constexpr server::Method kBeat = {
     .path = kBeatMethod,
     .right = server::MethodRight::kUser,
     .keys = kListen.keys,
@@ -69,7 +69,7 @@ Listening::Listening(const server::Gate* gate, const server::State* state,
                   CheckRights(call, request, done);
                 });
   };
-  for (const Method* method : {&kListen, &kBeat}) registry->AddUnary(*method, permit);
+  for (const server::Method* method : {&kListen, &kBeat}) registry->AddUnary(*method, permit);
   thread_.Start("nacos listeners", [this] { Run(); });
 }
 

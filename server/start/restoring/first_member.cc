@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 #include "server/backups/offline_state.h"
 #include "store/backup/first_state.h"
 #include "store/backup/new_cluster.h"
@@ -21,10 +21,10 @@ namespace {
 // restore from another source.
 archive::Link HeadOfArchive(archive::ObjectStore* store) {
   if (store == nullptr) return {};
-  const absl::StatusOr<archive::Survey> survey = archive::ListArchive(store);
-  if (survey.ok()) return survey->head;
-  LOG_IF(WARNING, !absl::IsNotFound(survey.status()))
-      << "archive not claimed error=" << base::Quoted(survey.status().message())
+  const absl::StatusOr<archive::Inventory> inventory = archive::ListArchive(store);
+  if (inventory.ok()) return inventory->head;
+  LOG_IF(WARNING, !absl::IsNotFound(inventory.status()))
+      << "archive not claimed error=" << base::Quoted(inventory.status().message())
       << " help=\"datumctl archive claim, when the restored data is right\"";
   return {};
 }

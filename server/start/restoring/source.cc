@@ -20,7 +20,7 @@
 #include "server/archive/layout/sealed.h"
 #include "server/archive/objects/open_store.h"
 #include "server/archive/recovery/restore.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 #include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
 #include "server/backups/stopped_member.h"
@@ -237,8 +237,8 @@ absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::str
                                             const archive::Target& target) {
   if (url.empty()) return Invalid("restore-from", "'archive' needs --archive-url");
   ASSIGN_OR_RETURN(const auto store, OpenSourceStore(config, url));
-  ASSIGN_OR_RETURN(const archive::Survey survey, archive::ListArchive(store.get()));
-  if (survey.head.encrypted() && config.restore.identity_file.empty())
+  ASSIGN_OR_RETURN(const archive::Inventory inventory, archive::ListArchive(store.get()));
+  if (inventory.head.encrypted() && config.restore.identity_file.empty())
     return Invalid("restore-identity-file", "the archive is encrypted");
   const auto restore = [store, target](const RestoreOptions& options) -> absl::Status {
     const auto count = [&](uint64_t done, uint64_t all) {
@@ -259,7 +259,7 @@ absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::str
   };
   return RestoreSource{
       {1},
-      absl::StrCat("the archive ", url, ", which ends at ", archive::MomentText(survey.head.end()),
+      absl::StrCat("the archive ", url, ", which ends at ", archive::MomentText(inventory.head.end()),
                    config.restore.to.empty() ? "" : ", but only up to " + config.restore.to),
       restore};
 }

@@ -18,7 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 #include "server/backups/offline_state.h"
 #include "store/format/state_format.h"
 #include "tests/unit/repetitions.h"
@@ -127,10 +127,10 @@ class ArchiveModelTest : public testing::TestWithParam<uint64_t> {
     cluster_[0].leader = raft::NodeId(1);
     Write(store::ParseCommand("by_server: true put { key: 'a' }"));
     ASSERT_EQ(cluster_[0].Tick(), absl::OkStatus());
-    const Survey survey =
+    const Inventory inventory =
         VerifyArchive(&world_.store, world_.identities, base::IgnoreProgress).value();
-    ASSERT_EQ(survey.faults, std::vector<absl::Status>());
-    ASSERT_EQ(survey.windows.size(), 1U);
+    ASSERT_EQ(inventory.faults, std::vector<absl::Status>());
+    ASSERT_EQ(inventory.windows.size(), 1U);
     ASSERT_EQ(world_.Restore({}).value(), by_time_.rbegin()->second);
     const int64_t oldest_ms = TrueMs() - kTestWindow / std::chrono::milliseconds(1);
     for (const auto& [revision, then] : by_revision_) {

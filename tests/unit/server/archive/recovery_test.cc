@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
 #include "server/archive/recovery/restore.h"
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 #include "server/backups/offline_state.h"
 #include "store/format/state_format.h"
 #include "tests/unit/server/archive/archived.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// survey.h: finds the moments that an archive can restore.
+// inventory.h: finds the moments that an archive can restore.
 //
 // Threads: one.
 // Errors:  those of the store; NotFound if there is no archive; base::NewerDataError.
@@ -25,7 +25,7 @@ struct Window {
   Point end;
 };
 
-struct Survey {
+struct Inventory {
   // Oldest first.
   std::vector<Window> windows;
   // Missing and damaged objects, and a newest log without a full backup.
@@ -36,13 +36,13 @@ struct Survey {
 };
 
 // Reads only the manifests, the header at the end of each run, and the names after the last backup.
-absl::StatusOr<Survey> ListArchive(ObjectStore* store);
+absl::StatusOr<Inventory> ListArchive(ObjectStore* store);
 
 // Limits the rate of VerifyArchive, which calls it for each log object and each piece of a backup.
 using Pace = std::function<absl::Status(uint64_t bytes, bool is_request)>;
 
 // Reads and checks every object. Without identities, encrypted ones are checked by their checksums.
-absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
+absl::StatusOr<Inventory> VerifyArchive(ObjectStore* store,
                                      const std::vector<age::Identity>& identities,
                                      const base::OnProgress& on_progress,
                                      const Pace& pace = nullptr);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/archive/recovery/survey.h"
+#include "server/archive/recovery/inventory.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -19,19 +19,19 @@ namespace {
 constexpr size_t kListedFaultsMax = 10;
 constexpr size_t kPacedReadsAhead = 4;
 
-absl::StatusOr<Survey> BeginSurvey(ObjectStore* store, const Catalog& catalog) {
+absl::StatusOr<Inventory> BeginSurvey(ObjectStore* store, const Catalog& catalog) {
   const base::SystemClock clock;
   Chain chain(store, &clock);
   RETURN_IF_ERROR(chain.Refresh());
-  Survey survey{.faults = catalog.faults(), .head = chain.head()};
-  if (survey.head.number() == 0) {
+  Inventory inventory{.faults = catalog.faults(), .head = chain.head()};
+  if (inventory.head.number() == 0) {
     if (catalog.backups().empty()) return absl::NotFoundError("there is no archive at that URL");
-    survey.faults.push_back(absl::DataLossError("all log objects are missing"));
-  } else if (!catalog.HasBackupOfRun(survey.head)) {
-    survey.faults.push_back(absl::FailedPreconditionError(absl::StrCat(
-        "the log from ", LinkName(survey.head.run_start()), " on has no full backup yet")));
+    inventory.faults.push_back(absl::DataLossError("all log objects are missing"));
+  } else if (!catalog.HasBackupOfRun(inventory.head)) {
+    inventory.faults.push_back(absl::FailedPreconditionError(absl::StrCat(
+        "the log from ", LinkName(inventory.head.run_start()), " on has no full backup yet")));
   }
-  return survey;
+  return inventory;
 }
 
 void Extend(const Point& point, Window* window) {
@@ -61,23 +61,23 @@ absl::Status VerifyLog(LogReader* reader, uint64_t last_link,
 
 }  // namespace
 
-absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
+absl::StatusOr<Inventory> ListArchive(ObjectStore* store) {
   Catalog catalog(store);
   RETURN_IF_ERROR(catalog.Refresh());
-  ASSIGN_OR_RETURN(Survey survey, BeginSurvey(store, catalog));
-  std::vector<Window>& windows = survey.windows;
+  ASSIGN_OR_RETURN(Inventory inventory, BeginSurvey(store, catalog));
+  std::vector<Window>& windows = inventory.windows;
   for (const Manifest& backup : catalog.backups()) {
     if (windows.empty() || windows.back().backups[0].run_id() != backup.run_id())
       windows.emplace_back();
     windows.back().backups.push_back(backup);
     Extend(backup.point(), &windows.back());
   }
-  for (uint64_t number = survey.head.number();
+  for (uint64_t number = inventory.head.number();
        !windows.empty() && number >= windows[0].backups[0].first_link() && number > 0;) {
     const absl::StatusOr<HashedLink> last = ReadLink(store, number);
     if (IsFaultOfObject(last.status())) {
-      survey.faults.push_back(last.status());
-      if (survey.faults.size() >= kListedFaultsMax) break;
+      inventory.faults.push_back(last.status());
+      if (inventory.faults.size() >= kListedFaultsMax) break;
       --number;
       continue;
     }
@@ -87,24 +87,24 @@ absl::StatusOr<Survey> ListArchive(ObjectStore* store) {
     }
     number = std::min(number - 1, last->link.run_start() - 1);
   }
-  if (windows.empty()) return survey;
+  if (windows.empty()) return inventory;
   const absl::Status whole =
-      CheckLinksExist(store, catalog.backups().back().first_link(), survey.head.number());
+      CheckLinksExist(store, catalog.backups().back().first_link(), inventory.head.number());
   if (!IsFaultOfObject(whole)) RETURN_IF_ERROR(whole);
-  if (!whole.ok()) survey.faults.push_back(whole);
-  return survey;
+  if (!whole.ok()) inventory.faults.push_back(whole);
+  return inventory;
 }
 
-absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
+absl::StatusOr<Inventory> VerifyArchive(ObjectStore* store,
                                      const std::vector<age::Identity>& identities,
                                      const base::OnProgress& on_progress, const Pace& pace) {
   Catalog catalog(store);
   Pin pin(store);
   RETURN_IF_ERROR(catalog.RefreshPinned(&pin));
-  ASSIGN_OR_RETURN(Survey survey, BeginSurvey(store, catalog));
-  if (catalog.backups().empty()) return survey;
+  ASSIGN_OR_RETURN(Inventory inventory, BeginSurvey(store, catalog));
+  if (catalog.backups().empty()) return inventory;
   const uint64_t first_link = catalog.backups().front().first_link();
-  const uint64_t last_link = std::max(survey.head.number(), catalog.backups().back().last_link());
+  const uint64_t last_link = std::max(inventory.head.number(), catalog.backups().back().last_link());
   // The backups count as one half of the work, and the log as the other.
   double backups_done = 0;
   bool log_has_fault = false;
@@ -123,20 +123,20 @@ absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
       if (pace) RETURN_IF_ERROR(pace(static_cast<uint64_t>(bytes), /*is_request=*/false));
       return report(done);
     });
-    survey.needs_backup = !read.ok() || log_has_fault;
+    inventory.needs_backup = !read.ok() || log_has_fault;
     ++backups_done;
     if (IsFaultOfObject(read)) {
-      survey.faults.push_back(read);
+      inventory.faults.push_back(read);
       continue;
     }
     RETURN_IF_ERROR(read);
-    Window* const last = survey.windows.empty() ? nullptr : &survey.windows.back();
+    Window* const last = inventory.windows.empty() ? nullptr : &inventory.windows.back();
     if (last != nullptr && last->backups[0].run_id() == backup.run_id() &&
         backup.first_link() < next_link && backup.point().index() <= last->end.index()) {
       last->backups.push_back(backup);
       continue;
     }
-    Window& window = survey.windows.emplace_back(Window{{backup}, backup.point()});
+    Window& window = inventory.windows.emplace_back(Window{{backup}, backup.point()});
     LogReader reader(store, backup.first_link(), last_link,
                      pace ? kPacedReadsAhead : kReadsAheadMax);
     const auto on_link = [&] {
@@ -146,14 +146,14 @@ absl::StatusOr<Survey> VerifyArchive(ObjectStore* store,
     };
     const absl::Status log = VerifyLog(&reader, last_link, identities, on_link, &window);
     if (!IsFaultOfObject(log)) RETURN_IF_ERROR(log);
-    survey.needs_backup = log_has_fault = !log.ok();
+    inventory.needs_backup = log_has_fault = !log.ok();
     if (log.ok()) continue;
-    survey.faults.emplace_back(
+    inventory.faults.emplace_back(
         log.code(),
         absl::StrCat(log.message(), ". The last moment that can be reached before it is ",
                      MomentText(window.end)));
   }
-  return survey;
+  return inventory;
 }
 
 }  // namespace server::archive
