@@ -2,7 +2,7 @@
 //
 // commit.h: the commit that this program was built from.
 //
-// Only main functions use it, because each commit links its users again.
+// Only main functions use kCommit, because each new commit relinks all code that uses it.
 
 #pragma once
 

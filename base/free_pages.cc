@@ -10,7 +10,7 @@
 #include <fstream>
 #include <string>
 
-// jemalloc's. Builds with a sanitizer have none.
+// jemalloc defines this function. In a build with a sanitizer, it is null.
 extern "C" [[gnu::weak]] int mallctl(const char*, void*, size_t*, void*, size_t);  // NOLINT
 
 namespace base {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// free_pages.h: each thread keeps the pages that it has freed for some seconds. So threads that
-// take turns with one budget of memory would together use a multiple of it.
+// free_pages.h: returns freed memory to the system. jemalloc keeps each thread's freed pages for
+// some seconds, so threads that share one budget of memory would together use a multiple of it.
 //
 // Threads: any. In a build without jemalloc, nothing is released.
 
@@ -14,13 +14,13 @@
 
 namespace base {
 
-// Gives those of this thread back to the system.
+// Returns the free pages of this thread to the system.
 void ReleaseFreePages();
 
 // Runs the job, and calls ReleaseFreePages if the job has allocated some megabytes.
 void RunAndReleasePages(const std::function<void()>& job);
 
-// Gives those of all threads back whenever the process comes near its memory limit.
+// Returns the free pages of all threads whenever the process comes near its memory limit.
 class FreePageWatch {
  public:
   explicit FreePageWatch(uint64_t memory_bytes);

@@ -17,7 +17,7 @@ namespace base {
 
 class LongJob {
  public:
-  // `line` is that of ProgressLog. `pace` must outlive this.
+  // `line` begins each progress message (see ProgressLog). `pace` must outlive this.
   LongJob(std::string line, JobPace* pace);
   ~LongJob() { pace_.EndJob(); }
   LongJob(const LongJob&) = delete;

@@ -30,7 +30,7 @@ absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
   if (lines.empty()) return refusal("is empty");
   if (lines.size() > 1) return refusal("has several lines, but must have only the password");
   const std::string& password = lines.front();
-  // Nobody sees them, so either reading could lock a user out.
+  // Such spaces are invisible, so both keeping and dropping them could lock a user out.
   if (absl::StripAsciiWhitespace(password) != password) {
     return refusal("has a space before or after the password");
   }

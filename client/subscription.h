@@ -36,9 +36,10 @@ class Subscription {
   void Report(const datum::applications::ReportRequest& report);
   // Sends a last report, and waits a moment until the member has it.
   void SayStop();
-  // The newest one since the last call. Its `written_as` is that of the first end since then.
+  // Returns the newest trial (the values of a rollout) since the last call. If trials have ended
+  // since then, `written_as` comes from the first that ended.
   std::optional<datum::applications::Trial> TakeTrial();
-  // True if TakeTrial has one, or if none can come any more.
+  // True if TakeTrial would return a trial, or if the subscription has ended.
   bool HasTrialOrEnd() { return AwaitChange(INT64_MAX, absl::ZeroDuration()).value_or(true); }
 
  private:

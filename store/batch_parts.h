@@ -3,9 +3,9 @@
 // batch_parts.h: writes a batch that is too large for the memory in parts, such as a delete of a
 // million keys.
 //
-// Readers keep the view of the batch before. Each part follows records that undo it, and the write
-// of the new position deletes them. So a crash or a snapshot in between has them, and the state
-// goes back to its position when it is opened. The log then repeats the batch.
+// Readers keep the view from before the batch. Undo records are written before each part, and are
+// deleted together with the write of the new applied position. So if a crash or a snapshot
+// interrupts the batch, opening the state undoes the parts. The log then repeats the batch.
 //
 // Family `applied`: "undo/" number 8   | family 1 | is delete 1 | key length 4 | value length 4 |
 //                                      | key | value |, repeated

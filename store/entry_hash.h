@@ -17,7 +17,7 @@ namespace store {
 // Continues the hash in `numbers` with the entry's position and result.
 StateHash BeginEntryHash(const AppliedRecord& numbers, const raft::Entry& entry,
                          const absl::Status& result);
-// Adds the entry's writes. It does not matter in how many calls.
+// Adds the entry's writes. Splitting them over several calls gives the same hash.
 void FoldWrites(std::span<const WriteOperation> writes, StateHash* hash);
 
 }  // namespace store

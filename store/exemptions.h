@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// exemptions.h: the checks that a command skips. Only the server sets the fields that exempt one.
+// exemptions.h: the checks that a command may skip. Clients cannot set the fields that decide this.
 
 #pragma once
 

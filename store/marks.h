@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// marks.h: writes the trail of a state.
+// marks.h: records the random mark of a new term in the state. Members compare these marks to find
+// out whether they have committed the same entries (store/ancestry/trail.h).
 //
 // Threads: the apply thread. Errors: those of ReadTrail.
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// workbench.h: what the state machine applies a batch with. A new state gets a new workbench.
+// workbench.h: the readers, appliers and pending writes with which KvMachine applies a batch of
+// entries. When another state replaces the current one, KvMachine makes a new Workbench.
 //
 // Threads: the one that has reserved the workbench.
 

@@ -32,7 +32,7 @@ std::optional<size_t> HeaderSize(std::string_view bytes);
 absl::StatusOr<std::string> OpenHeader(const std::vector<Identity>& identities,
                                        std::string_view header);
 
-// Checks the MAC. Requires the same. Errors: DataLoss.
+// Checks the MAC. Requires the same `header` as OpenHeader. Errors: DataLoss.
 absl::Status CheckHeader(std::string_view file_key, std::string_view header);
 
 }  // namespace age

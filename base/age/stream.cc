@@ -26,7 +26,7 @@ Nonce NonceOf(uint64_t number, bool is_last) {
   return nonce;
 }
 
-// Passes each chunk that more bytes follow to `take`. The one that may be the last stays in `rest`.
+// Passes each chunk to `take`, except the newest. That chunk may be the last, and stays in `rest`.
 absl::Status CutChunks(std::string_view bytes, size_t size, std::string* rest,
                        const base::BytesSink& take) {
   while (rest->size() + bytes.size() > size) {

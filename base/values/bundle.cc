@@ -36,7 +36,7 @@ bool IsFile(const std::string& name) {
 // `referrer` is the file with the $ref.
 std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referrer,
                                 const std::map<std::string, std::string>& places) {
-  // The longer of two beginnings comes later.
+  // The map is sorted, so the reverse order finds the longest matching prefix first.
   for (auto place = places.rbegin(); place != places.rend(); ++place) {
     if (!wanted.address.starts_with(place->first)) continue;
     const std::string rest = wanted.address.substr(place->first.size());

@@ -29,7 +29,7 @@ std::optional<Mistake> ReadValue(std::string_view value, Language language,
     return Mistake{.reason = "has more than the 4 MiB that can be checked"};
   const std::optional<std::string> text = DecodeText(value, language);
   if (!text.has_value()) return Mistake{.reason = "not valid UTF-16"};
-  // That is what a failed script leaves, and the Go and Java libraries refuse it too.
+  // A failed script often leaves an empty value. The Go and Java libraries refuse it too.
   if (text->find_first_not_of(" \t\r\n") == std::string::npos) return Mistake{.reason = "is empty"};
   if (language == Language::kJson) return ReadJsonTree(*text, tree);
   if (language == Language::kYaml) return ReadYamlTree(*text, tree);
@@ -170,7 +170,7 @@ std::optional<Mistake> CheckAsSpring(const std::vector<SpringFile>& files, std::
     first_own = documents.size();
     std::optional<Mistake> mistake = ReadSpringFile(file, &budget, &documents);
     if (mistake.has_value() && &file == &files.back()) return mistake;
-    // A lower file has its own check.
+    // A file that the last one overrides is checked separately, so its mistakes are ignored here.
     if (mistake.has_value()) documents.resize(first_own);
     size_t count = 0;
     for (const SpringDocument& document : documents) count += document.settings.size();

@@ -75,7 +75,7 @@ class SchemaCompiler {
   absl::Status Compile(std::string_view text) {
     ASSIGN_OR_RETURN(const SchemaPlace root, references_.Open(text));
     SubschemaAt(root);
-    // Each one may add more.
+    // Filling a subschema may append more subschemas.
     for (size_t i = 0; i < places_.size(); ++i) {
       RETURN_IF_ERROR(Fill(places_[i], &schema_->subschemas[i]));
       for (const auto& [name, place] : std::exchange(references_.dynamic_anchors, {}))
@@ -98,7 +98,8 @@ class SchemaCompiler {
     return known;
   }
 
-  // Recursion into a part of the value ends with the value. Recursion in place would not.
+  // Returns false if references loop on the same value, so that validation would never end.
+  // Recursion into a part of the value is safe, because the value is finite.
   bool Ends(const Subschema* subschema, size_t depth) {
     if (ending_.contains(subschema)) return true;
     if (depth > kInPlaceDepthMax) return false;
@@ -217,7 +218,7 @@ class SchemaCompiler {
 
   CompiledSchema* const schema_;
   References references_;
-  // Those of the subschemas.
+  // The source location of each element of schema_->subschemas.
   std::deque<SchemaPlace> places_;
   std::map<const TreeNode*, const Subschema*> by_node_;
   std::set<const Subschema*> ending_;

@@ -27,8 +27,8 @@ struct CompiledSchema {
   std::deque<Subschema> subschemas;
   SchemaPatterns patterns;
   std::vector<std::string> unchecked;
-  // If it is set at first, unused definitions are compiled too, and all that format 6 refuses
-  // clears it.
+  // Schema::IsBasic sets this before compiling. The compiler then also compiles unused definitions,
+  // and clears the flag at a keyword that members of format 6 refuse.
   bool is_basic = false;
 };
 

@@ -17,7 +17,7 @@
 
 namespace values {
 
-// It joins all subschemas that may apply at the place.
+// The union of all subschemas that may apply at one place of a document.
 struct Expectation {
   std::vector<const Subschema*> subschemas;
   // The rest is filled in at the first use, since a schema may be recursive.
@@ -25,7 +25,7 @@ struct Expectation {
   bool is_described = false;
   bool has_parts = false;
   bool has_items = false;
-  // Those of `type`, `enum` and `const`.
+  // The JsonType bits that `type`, `enum` and `const` name.
   unsigned types = 0;
   std::vector<const Rule*> choices;
   std::map<std::string_view, Expectation*> named;

@@ -96,7 +96,7 @@ struct Keyword {
 const Keyword* FindKeyword(const TreeNode::Child& property, Draft draft);
 // Why FindKeyword has returned null.
 std::string WhyUnknown(const TreeNode::Child& property);
-// Empty if there is none. It does not look into subschemas.
+// Says why `value` lacks the shape, or returns "". It does not look into subschemas.
 std::string ProblemOfValue(Keyword::Shape shape, const TreeNode& value);
 
 // The values of `type`, as bits.
@@ -110,7 +110,7 @@ enum JsonType : uint8_t {
   kStringType = 64,
 };
 
-// Of the value of `type`. 0 if it is not valid.
+// The JsonType bits that a value of `type` names. 0 if the value is not valid.
 unsigned TypesNamedBy(const TreeNode& value);
 unsigned TypesOf(const TreeNode& node);
 // "an integer or null"

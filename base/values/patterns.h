@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // patterns.h: the regular expressions of one schema. RE2 matches most of them, in linear time.
-// PCRE2 takes the others, such as those with lookaround, and pays for each of its steps.
+// PCRE2 matches the others, such as those with lookaround, and charges each step to the budget.
 //
 // Threads: any may match, after the last Add.
 

@@ -64,7 +64,7 @@ class References {
   // The same place, in its own scope if it has an address.
   SchemaPlace Enter(SchemaPlace place) const;
 
-  // Each file may add more.
+  // Loading a file appends its dynamic anchors here. The compiler takes them out.
   std::vector<std::pair<std::string_view, SchemaPlace>> dynamic_anchors;
 
  private:

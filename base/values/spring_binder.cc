@@ -19,7 +19,7 @@ namespace values {
 namespace {
 
 // A setting on its way down the tree.
-struct Bound {
+struct Binding {
   const SpringSetting* setting = nullptr;
   size_t document = 0;
   // What is left of the name.
@@ -27,7 +27,7 @@ struct Bound {
   // The last step that was taken, as the tree names it.
   std::string_view step;
 };
-using Bounds = std::span<Bound>;
+using Bindings = std::span<Binding>;
 
 // Takes "a" from "a.b", and "x.y" from "[x.y].b".
 std::string_view TakeElement(std::string_view* rest) {
@@ -69,16 +69,16 @@ class SpringBinder {
                StepBudget* budget, ValueTree* tree)
       : placeholders_(documents, budget), places_(*places), budget_(*budget), tree_(*tree) {}
 
-  // Each of `all` has a rest.
-  std::optional<Mistake> BindParts(Bounds all, const Expectation& place, TreeNode::Kind kind,
+  // Requires: no element of `all` has an empty `rest`.
+  std::optional<Mistake> BindParts(Bindings all, const Expectation& place, TreeNode::Kind kind,
                                    size_t depth, TreeNode* node) {
     const bool is_array = kind == TreeNode::kArray;
     node->kind = kind;
-    for (Bound& one : all)
+    for (Binding& one : all)
       one.step = is_array ? TakeElement(&one.rest) : TakeName(place, &one.rest);
     if (!budget_.Spend(4 * all.size())) return TooManySteps();
     // The shorter index is the smaller one. Of equal steps, the one that wins comes last.
-    const auto order = [is_array](const Bound& one) {
+    const auto order = [is_array](const Binding& one) {
       return std::tuple(is_array ? one.step.size() : 0, one.step, one.document, one.setting->line,
                         one.setting);
     };
@@ -102,7 +102,7 @@ class SpringBinder {
         mistake->path.insert(0, PointerStep(step));
         return mistake;
       }
-      // Spring takes an empty text for no constant.
+      // Spring treats an empty text for an enum as an absent property.
       if (!is_array && child->Is(TreeNode::kString) && child->text.empty() && IsJavaEnum(inner))
         node->children.pop_back();
       all = all.subspan(count);
@@ -154,9 +154,10 @@ class SpringBinder {
     return tree_.Keep(key);
   }
 
-  std::optional<Mistake> Bind(Bounds all, const Expectation& place, size_t depth, TreeNode* node) {
-    const auto is_value = [](const Bound& one) { return one.rest.empty(); };
-    const auto is_of_list = [](const Bound& one) {
+  std::optional<Mistake> Bind(Bindings all, const Expectation& place, size_t depth,
+                              TreeNode* node) {
+    const auto is_value = [](const Binding& one) { return one.rest.empty(); };
+    const auto is_of_list = [](const Binding& one) {
       return one.rest.empty() || BeginsWithIndex(one.rest);
     };
     const bool is_list =
@@ -170,8 +171,8 @@ class SpringBinder {
     if (values == 0 || (values < all.size() && place.has_parts && !is_list))
       return BindParts(all.subspan(values), place, is_list ? TreeNode::kArray : TreeNode::kObject,
                        depth, node);
-    const Bound& last = all[values - 1];
-    for (const Bound& other : all.first(values - 1)) {
+    const Binding& last = all[values - 1];
+    for (const Binding& other : all.first(values - 1)) {
       // Spring's choice between them depends on its version.
       if (other.document == last.document && other.setting->name != last.setting->name &&
           other.setting->text != last.setting->text && place.is_described)
@@ -249,7 +250,7 @@ class SpringBinder {
 
 std::optional<Mistake> BindAsSpring(const std::vector<const SpringDocument*>& documents,
                                     Expectations* places, StepBudget* budget, ValueTree* tree) {
-  std::vector<Bound> all;
+  std::vector<Binding> all;
   for (size_t i = 0; i < documents.size(); ++i) {
     for (const SpringSetting& setting : documents[i]->settings) {
       if (!budget->SpendOnBytes(setting.name.size())) return TooManySteps();

@@ -55,7 +55,7 @@ struct Subschema {
   const Resource* resource = nullptr;
   // The schema `false`.
   bool allows_nothing = false;
-  // Those of `type`.
+  // The JsonType bits that `type` names.
   unsigned types = 0;
   // Sorted by id.
   std::vector<Rule> rules;

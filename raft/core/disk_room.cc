@@ -16,12 +16,13 @@ namespace {
 // A voter counts for this many election timeouts after its last answer. So its restart raises no
 // alarm, and brings no backlog of entries onto a full disk.
 constexpr int kAbsenceTimeouts = 10;
-// A full disk has room for this much of what it has missed. More would end the process.
+// A member with a full disk accepts at most this many bytes of missed entries. More would use up
+// the disk and end the process.
 constexpr uint64_t kBacklogBytesMax = 8 << 20;
 
 }  // namespace
 
-// Requires: this node leads.
+// True if a quorum without `member` is reachable and has disk space. Requires: this node leads.
 bool Core::CanSpare(NodeId member) const {
   if (base::Planted("full-disk-never-spared")) return false;
   return configuration().IsQuorum([&](NodeId node) {

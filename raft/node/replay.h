@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// replay.h: brings the state of a member that starts back to what its clients have seen.
+// replay.h: at a start, applies the log up to the last entry that clients may have seen.
 //
 // Threads: the one that starts the member.
 

@@ -26,7 +26,7 @@ constexpr std::string_view kTlsPrefix = "https://";
 // the socket's family. Otherwise the kernel chooses the address.
 void CallFrom(const std::string& source, int descriptor) {
   if (source.empty()) return;
-  const auto places = PlacesWithoutLookup(absl::StrCat(HostOf(source), ":0"));
+  const auto places = AddressesWithoutLookup(absl::StrCat(HostOf(source), ":0"));
   if (!places.ok()) return;
   const ResolvedAddress& place = places->front();
   std::ignore = bind(descriptor, reinterpret_cast<const sockaddr*>(&place.address), place.length);
@@ -160,7 +160,7 @@ void Dialer::Connect(const std::string& url, base::Duration timeout, Done done) 
     attempts_.emplace(raw, std::move(attempt));
     raw->TryNext();
   };
-  ResolvedAddresses numeric = PlacesWithoutLookup(address);
+  ResolvedAddresses numeric = AddressesWithoutLookup(address);
   if (numeric.ok()) return connect(std::move(numeric));
   LookUp(address, this, [this, connect](const ResolvedAddresses& places) {
     loop_.Run([connect, places] { connect(places); });

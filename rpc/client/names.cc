@@ -44,7 +44,7 @@ Lookups& AllLookups() {
   return *lookups;
 }
 
-ResolvedAddresses PlaceOfFile(const std::string& address) {
+ResolvedAddresses AddressOfFile(const std::string& address) {
   const absl::StatusOr<sockaddr_un> file = SocketFileAddress(SocketFilePath(address));
   if (!file.ok()) return absl::UnavailableError(file.status().message());
   std::vector<ResolvedAddress> places(1);
@@ -54,8 +54,8 @@ ResolvedAddresses PlaceOfFile(const std::string& address) {
 }
 
 // Blocks while it looks up a name. `flags` are those of getaddrinfo(3).
-ResolvedAddresses FindPlaces(const std::string& address, int flags) {
-  if (IsSocketFile(address)) return PlaceOfFile(address);
+ResolvedAddresses FindAddresses(const std::string& address, int flags) {
+  if (IsSocketFile(address)) return AddressOfFile(address);
   const size_t colon = address.rfind(':');
   if (colon == std::string::npos) {
     return absl::UnavailableError(absl::StrCat(address, " is not host:port"));
@@ -83,7 +83,7 @@ ResolvedAddresses FindPlaces(const std::string& address, int flags) {
 void RunLookup(const std::string& address) {
   Lookups& all = AllLookups();
   const base::TimePoint began = all.clock.Now();
-  ResolvedAddresses places = FindPlaces(address, 0);
+  ResolvedAddresses places = FindAddresses(address, 0);
   const base::TimePoint now = all.clock.Now();
   const std::lock_guard lock(all.mutex);
   Lookup& lookup = all.by_address.at(address);
@@ -101,8 +101,8 @@ std::string HostOf(std::string_view address) {
   return host;
 }
 
-ResolvedAddresses PlacesWithoutLookup(const std::string& address) {
-  return FindPlaces(address, AI_NUMERICHOST);
+ResolvedAddresses AddressesWithoutLookup(const std::string& address) {
+  return FindAddresses(address, AI_NUMERICHOST);
 }
 
 void LookUp(const std::string& address, const void* owner,

@@ -31,7 +31,7 @@ using ResolvedAddresses = absl::StatusOr<std::vector<ResolvedAddress>>;
 std::string HostOf(std::string_view address);
 
 // For "unix:path", and for "host:port" with an IP address. Errors: Unavailable.
-ResolvedAddresses PlacesWithoutLookup(const std::string& address);
+ResolvedAddresses AddressesWithoutLookup(const std::string& address);
 
 // Calls `done` on any thread, unless ForgetLookups(owner) comes first. `done` must be quick, and
 // must not call these functions.

@@ -8,7 +8,7 @@
 namespace rpc {
 namespace {
 
-// gRPC connects again at once. A later connection from the same host is another program's.
+// A gRPC client reconnects at once. A later connection from its host belongs to another program.
 constexpr base::Duration kReturnTime = std::chrono::seconds(1);
 constexpr base::Duration kLookPause = std::chrono::milliseconds(10);
 

@@ -59,7 +59,7 @@ int MayBeIssuer(X509_STORE_CTX* verification, X509* certificate, X509* issuer) {
   if (X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(issuer)) != 0) {
     return 0;
   }
-  // The key of a stranger is not used before a trusted CA has vouched for it: it may be slow.
+  // An untrusted key may be slow to use, so no signature is checked with it here.
   if (WasSent(verification, issuer)) return issuer != certificate;
   const ASN1_OCTET_STRING* const wanted = X509_get0_authority_key_id(certificate);
   const ASN1_OCTET_STRING* const offered = X509_get0_subject_key_id(issuer);
@@ -144,7 +144,7 @@ ChainVerdict RefusalOf(X509_STORE_CTX* verification) {
   return verdict;
 }
 
-// The intermediate CA without which the next path may succeed. Null if there is none.
+// The CA at which verification failed. Another path may succeed without it. Null if there is none.
 X509* DeadEndOf(X509_STORE_CTX* verification) {
   int depth = X509_STORE_CTX_get_error_depth(verification);
   if (X509_STORE_CTX_get_error(verification) == X509_V_ERR_CERT_SIGNATURE_FAILURE) ++depth;

@@ -35,9 +35,9 @@ struct PemFile {
   // The first one. PKCS #1, PKCS #8 or SEC 1, whatever its label says.
   absl::StatusOr<OwnedKey> PrivateKey() const;
 
-  // These two skip a damaged block with a warning, as Go skips it. That trusts nobody more.
+  // These two skip a damaged block with a warning, as Go does. Skipping can only reduce trust.
   absl::StatusOr<std::vector<OwnedCertificate>> TrustedCertificates() const;
-  // Also those of certificates.
+  // Includes the public keys of certificates.
   absl::StatusOr<std::vector<OwnedKey>> PublicKeys() const;
 
   // "PATH: cause".

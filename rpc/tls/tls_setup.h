@@ -46,9 +46,9 @@ struct TlsSetup {
   TlsOptions options;
   OpensslPointer<SSL_CTX, SSL_CTX_free> context;
   std::vector<RevocationList> revoked;
-  // Of this side's certificate, in Unix time. Empty without one.
+  // When this side's certificate expires, in Unix time. Empty without a certificate.
   std::optional<int64_t> expiry;
-  // Of the CA that expires first. Empty if those of the system are trusted.
+  // When the first trusted CA expires. Empty if the system's CAs are trusted.
   std::optional<int64_t> trusted_ca_expiry;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// sender.h: a Caller as the header of a command has it.
+// sender.h: converts between a Caller and the header of a replicated command.
 //
 // A header does not say whether the server is the sender. The command does.
 

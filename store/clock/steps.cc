@@ -16,7 +16,7 @@ namespace store {
 namespace {
 
 constexpr int kStepsMax = 64;
-// Each one can cost a replay of an archive.
+// Trying one candidate stretch can cost a replay of an archive.
 constexpr size_t kCandidatesMax = 6;
 // More than a wrong time zone.
 constexpr int64_t kFarAheadMs = int64_t{24} * 3600 * 1000;

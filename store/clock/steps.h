@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// steps.h: finds the moment of a time, in a log whose calendar was set.
+// steps.h: finds the revision for a time, although the wall clock (the calendar) may have jumped.
 //
-// The steps of the calendar cut the log into stretches. Times ascend within each stretch.
+// Each jump is a step. The steps cut the log into stretches, within which times ascend.
 //
 // Threads: any.
 
@@ -25,9 +25,10 @@ inline constexpr int64_t kDisorderMsMax = 10'000;
 inline bool GoesBack(int64_t from_ms, int64_t to_ms) { return to_ms + kDisorderMsMax < from_ms; }
 Stamp StampOf(int64_t position, int64_t time_ms, uint64_t link = 0);
 
-// For times of entries that go back. A full list forgets its oldest step.
+// Records that an entry has an earlier time than the one before. A full list drops its oldest step.
 void AddStepBack(Stamp from, const Stamp& to, ClockSteps* steps);
-// Replaces the other steps that lie within it. `written_ms` is the newest time up to `from`, or 0.
+// Records a measured jump of the clock, which replaces the recorded steps within it. `written_ms`
+// is the time of the newest write up to `from`, or 0.
 void AddMeasuredStep(int64_t written_ms, Stamp from, const Stamp& to, ClockSteps* steps);
 
 // The states from one position to another, both included. The default is the whole log.
@@ -43,7 +44,7 @@ struct Match {
   int64_t position = 0;
   int64_t before_ms = INT64_MIN;
   int64_t after_ms = INT64_MAX;
-  // Set in an archive with several, which can use the same revisions.
+  // Set if an archive has several timelines, because they can use the same revisions.
   uint32_t timeline = 0;
 };
 

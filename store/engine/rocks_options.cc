@@ -141,7 +141,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
   result.bytes_per_sync = 1 << 20;
   // A sync of the log then waits for that much of a flush, and not for all of it.
   result.strict_bytes_per_sync = true;
-  // The same holds for the removal of a file, if the file system discards its blocks.
+  // Removing a file delays a sync too, if the file system discards blocks. So remove in chunks.
   result.sst_file_manager.reset(rocksdb::NewSstFileManager(
       result.env, /*info_log=*/nullptr, /*trash_dir=*/"", /*rate_bytes_per_sec=*/1 << 30,
       /*delete_existing_trash=*/true, /*status=*/nullptr, /*max_trash_db_ratio=*/100,

@@ -18,7 +18,7 @@ namespace {
 
 using File = rocksdb::SstFileMetaData;
 
-// A rewrite is not worth less.
+// A rewrite that frees fewer bytes is not worth its cost.
 constexpr uint64_t kDroppedBytesMin = 256 << 10;
 constexpr uint64_t kLargeRecordBytes = 512;
 constexpr uint64_t kSmallFilesPerFile = 16;

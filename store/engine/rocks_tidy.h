@@ -20,7 +20,7 @@
 
 namespace store {
 
-// A scan needs about 0.3 ms to skip so many.
+// A scan needs about 0.3 ms to skip this many deleted keys.
 inline constexpr size_t kManyDeletes = 1024;
 
 // A range of keys to compact.

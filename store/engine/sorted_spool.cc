@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kSpoolBuffersBytes = 8 << 20;
 constexpr size_t kSpoolBufferBytesMin = 4 << 10;
 constexpr size_t kSpoolBufferBytesMax = 256 << 10;
-// For the log and the flushes of the state.
+// This much disk space stays free for the log and for flushes of the state.
 constexpr uint64_t kUnspooledBytesMin = 1 << 30;
 
 // These precede each item.

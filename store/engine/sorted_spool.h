@@ -91,7 +91,7 @@ class SortedSpool {
   std::unique_ptr<base::File> file_;
   std::string memory_;
   uint64_t written_ = 0;
-  // Empty after each run.
+  // Caches the result of HasRoom until the next run is written.
   std::optional<bool> has_room_;
 };
 

@@ -21,7 +21,7 @@ std::string MessageWithReview(std::string_view text, datum::config::Review revie
 
 // Fills `message` and `review`.
 void ShowMessage(std::string_view stored, datum::config::Change* shown);
-// The reverse.
+// The inverse of ShowMessage.
 std::string StoredMessageOf(const datum::config::Change& shown);
 
 }  // namespace store

@@ -35,7 +35,7 @@ inline constexpr base::Format kFormatOfFence = 6;
 inline constexpr base::Format kFormatOfOutsideUsers = 6;
 // From this format on, there are policies and proposals.
 inline constexpr base::Format kFormatOfPolicies = 6;
-// From this format on, a history has an identity.
+// From this format on, the state records the cluster's incarnation and its ancestry.
 inline constexpr base::Format kFormatOfAncestry = 7;
 // From this format on, the state remembers root's former passwords.
 inline constexpr base::Format kFormatOfFormerPasswords = 7;

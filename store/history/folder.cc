@@ -27,7 +27,7 @@ class Lister {
         is_late_(is_late),
         from_(std::max(request->prefix(), request->page())) {}
 
-  // Other keys are not even read, so neither `next` nor the time of a call tells of them.
+  // Forbidden keys are never read, so neither `next` nor the duration of a call reveals them.
   absl::Status List(const KeySet& readable) {
     const std::string end = EndOfPrefix(request_.prefix());
     bool has_looked = false;

@@ -87,7 +87,7 @@ class Finder {
     return absl::OkStatus();
   }
 
-  // False if that needs more steps. Then nothing has changed.
+  // Searches key by key. Returns false, and changes nothing, if `steps` are not enough.
   absl::StatusOr<bool> ByKey(int64_t steps) {
     steps_ = steps;
     const size_t wanted = wanted_ - found_.size();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// retained_use.h: counts the older versions that rules keep, for each limit of bytes.
+// retained_use.h: counts the bytes of retained versions towards each limit of bytes.
 //
-// Apply only estimates that, because it neither scans nor knows the time. A version counts with its
-// key, its value, and its share of the messages of its put and of its deletion.
+// Applying a write only estimates them, because it neither scans nor knows the time. A version
+// counts with its key, its value, and its share of the messages of its put and of its deletion.
 //
 // Threads: one. Errors: those of the engine's reads; DataLoss.
 

@@ -136,7 +136,7 @@ absl::Status RetentionPass::PlanDropsOfKey(RetainedCursor* records) {
   const bool forgets_key = has_ended && (rule == nullptr || is_compacted());
   // Limits leave out what only waits for a compaction, as they do without a rule.
   bool counts = !has_ended && use_.IsLimited(key);
-  // Each record decides about the older one, which it has replaced.
+  // Whether a version is dropped depends on the next newer record, which has replaced it.
   int64_t puts = 0;
   for (bool drops = forgets_key; !drops && records->IsAt(key);) {
     puts += records->kind() == Kind::kPut ? 1 : 0;

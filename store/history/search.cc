@@ -100,7 +100,7 @@ absl::Status Search(const View& view, const Caller& caller, const SearchRequest&
   const auto look = [&](std::string_view key, const Datum& datum) {
     return searcher.Look(key, datum);
   };
-  // Other keys are not even read, so neither `next` nor the time of a call tells of them.
+  // Forbidden keys are never read, so neither `next` nor the duration of a call reveals them.
   for (const KeySpan& span : readable->spans()) {
     const bool ends_earlier = !span.open && (end.empty() || span.end < end);
     RETURN_IF_ERROR(

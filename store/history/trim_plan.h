@@ -25,8 +25,9 @@ using VisitTrimmable =
 // Called for each record. An error ends the work.
 using GoOn = absl::FunctionRef<absl::Status()>;
 
-// Visits the history of `range`, and what the rule `yielding` could give up. Returns the bytes that
-// the rule has yielded already, and that wait for the leader's pass.
+// Visits the history of `range` that a trim could free, including versions that the rule `yielding`
+// retains (see Yields). Returns the bytes that earlier trims have taken from that rule, and that
+// the leader has not dropped yet.
 absl::StatusOr<int64_t> ForEachTrimmable(const View& view, const KeyRange& range,
                                          const datum::config::RetentionRule& yielding, GoOn go_on,
                                          VisitTrimmable visit);

@@ -21,7 +21,7 @@ uint64_t ChangeBytes(const PutRequest& put, size_t value_bytes, size_t user_byte
          user_bytes;
 }
 
-// That of the larger branch.
+// Returns the cost of the more expensive branch.
 uint64_t Sum(const etcdserverpb::TxnRequest& txn, CostOfPut cost_of) {
   uint64_t most = 0;
   for (const auto* branch : {&txn.success(), &txn.failure()}) {

@@ -32,7 +32,7 @@ class RetentionWriter {
 
   // From now on, the rules of kFormatOfCountedHistory hold.
   void CountHistory() { counts_history_ = true; }
-  // The same for kFormatOfClock.
+  // From now on, the rules of kFormatOfClock hold.
   void RecordClock() { records_clock_ = true; }
   const datum::clock::Record& clock() const { return ClockOf(*state_, records_clock_); }
   // The time that the next revision gets, if the newest one has `last_ms`.
@@ -69,7 +69,7 @@ class RetentionWriter {
                          datum::clock::Record* clock) const;
   absl::Status ApplyTrim(const datum::retention::Trim& trim, RetentionState* state);
   absl::Status LoadNote(int64_t revision);
-  // Requires: if the record shares a note, that is note_.
+  // Requires: if the record shares a note, note_ holds that note.
   void Put(StoredRecord record);
   absl::Status Copy(const RetainedRecord& record);
   absl::Status ApplyStep(const datum::retention::Step& step, RetentionState* state);
@@ -80,9 +80,10 @@ class RetentionWriter {
   std::shared_ptr<const RetentionState> state_ = std::make_shared<RetentionState>();
   bool counts_history_ = false;
   bool records_clock_ = false;
-  // That of the last revision which was looked at.
+  // Caches the shared note of the revision that was used last.
   SharedNote note_;
-  // Without this, each part of a long drop would pass the deletes of all earlier parts.
+  // Where the last drop ended. Without it, each part of a long drop would scan the deleted records
+  // of all earlier parts.
   Dropped last_drop_;
 };
 

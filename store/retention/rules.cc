@@ -93,7 +93,7 @@ absl::Status RemoveRule(std::string_view prefix, RetentionState* state) {
   }
   const Mark complete_from = state->rules(index).complete_from();
   state->mutable_rules()->DeleteSubrange(index, 1);
-  // A rule around it takes over its keys, without those that it has forgotten.
+  // A rule with a shorter prefix inherits the keys, but lacks those that the removed rule forgot.
   NoteForgotten(prefix, complete_from, state);
   if (RuleOf(*state, prefix) == nullptr) state->set_has_removed_rule(true);
   BeginEdition(state);

@@ -35,7 +35,8 @@ inline const datum::clock::Record& ClockOf(const RetentionState& state, bool for
 // The rule with the longest prefix of `key`. Null if there is none.
 const RuleState* RuleOf(const RetentionState& state, std::string_view key);
 
-// True if the server has set this rule by itself, and nobody has changed it from `original`.
+// True if the server has set this rule by itself, and nobody has changed it from `original`. Such a
+// rule yields: a trim may drop versions that the rule would retain.
 bool Yields(const RuleState* rule, const datum::config::RetentionRule& original);
 
 // The revision from which on each key of the range has records. Nothing if a part of the range has

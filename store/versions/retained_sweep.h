@@ -23,14 +23,14 @@ class RetainedSweep {
   explicit RetainedSweep(Engine* engine) : engine_(engine) {}
 
   void set_purged_edition(int64_t edition) { purged_edition_ = edition; }
-  // A new `purged_edition` causes a sweep however little is dead, because that may be a secret.
+  // A new `purged_edition` always causes a sweep, because the purged values may be secrets.
   absl::Status Step(int64_t live_bytes, int64_t purged_edition, const ReclaimLimits& limits);
 
  private:
   Engine* const engine_;
   int64_t purged_edition_ = 0;
   bool is_sweeping_ = false;
-  // As it was before the last sweep. It is not repeated in vain.
+  // The dead bytes before the last sweep. A sweep is repeated only when their number has changed.
   int64_t dead_bytes_ = 0;
 };
 

@@ -54,8 +54,8 @@ class Erasure {
     writes_.push_back({family, true, arena_.Copy(key), {}});
   }
 
-  // The first change of a revision has the origin and message of the others. While they need it,
-  // a delete stands for it, which a later pass erases.
+  // The first change of a revision stores the origin and message for all its changes. While others
+  // need them, the first change is replaced by a delete, which a later pass erases.
   absl::Status AddChange(Revision revision) {
     if (revision.sub == 0) {
       const std::unique_ptr<Cursor> others =

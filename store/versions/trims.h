@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// trims.h: which history the trims have ended (docs/design/state.md#trims). These are pure
-// functions.
+// trims.h: pure functions that say which history is trimmed. A trim is a compaction of one range of
+// keys (docs/design/state.md#trims).
 //
 // Members erase trimmed changes at their own pace. So no result may depend on whether one exists.
 
@@ -34,7 +34,8 @@ inline bool IsTrimmed(const Trims& trims, std::string_view key, Revision change)
   return change.main < TrimmedTo(trims, OnlyKey(key));
 }
 
-// The lowest `versions` of the trims that include this change. INT64_MAX if no rule must yield.
+// How many versions of `key` a yielding rule (store/retention/rules.h) may still keep, by the trims
+// that include this change. INT64_MAX if no trim limits them.
 int64_t YieldedTo(const Trims& trims, std::string_view key, Revision change);
 
 // True if one of the trims has ended all history that `range` would.

@@ -2,8 +2,9 @@
 //
 // value_reclaim.h: frees the space of large values that a compaction or trim has made unreadable.
 //
-// To erase a value, the engine writes the rest of its extent again. So an extent is left alone
-// until enough of it is dead. A crash only repeats work: the record in `replaced` is deleted last.
+// An extent is a run of records that the engine stores together. Erasing a value rewrites the rest
+// of its extent, so an extent is left alone until enough of it is dead. A crash only repeats work:
+// the record in `replaced` is deleted last.
 //
 // Threads: one background thread. Errors: those of the engine; DataLoss.
 
@@ -31,7 +32,7 @@ struct ReclaimLimits {
 // The progress of TrimEraser.
 struct ErasedTrims {
   int64_t edition = 0;
-  // It has marked no value from this revision on.
+  // TrimEraser has marked no value of this revision or a later one.
   int64_t end = kNeverCompacted;
 };
 

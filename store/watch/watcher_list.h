@@ -21,9 +21,9 @@ struct WatcherList {
     // All its changes up to here have left the stream's queue for the client's connection.
     int64_t sent_revision = 0;
   };
-  // Those that are furthest behind, in that order.
+  // The watchers that are furthest behind, the slowest first.
   std::vector<Entry> entries;
-  // Also counts those that are left out.
+  // The number of all watchers of the key, including those that `entries` leaves out.
   size_t count = 0;
 };
 

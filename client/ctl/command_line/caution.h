@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// caution.h: the one rule of Datum's own commands for what is surprising or cannot be undone
-// (docs/configuration.md#slips). All of it prints to stderr.
+// caution.h: warns and asks before one of Datum's own commands does something surprising or
+// irreversible (docs/configuration.md#slips). Everything is printed to stderr.
 //
 // Threads: the main thread.
 
@@ -15,7 +15,7 @@
 
 namespace client {
 
-// Each says what goes, or what is odd.
+// Warnings for the user. Each names what will be lost, or what looks like a mistake.
 using Surprises = std::vector<std::string>;
 
 enum class Asks { kNever, kIfSurprised, kAlways };
@@ -34,9 +34,10 @@ void PrintUndo(const Arguments& arguments, const std::string& verb, const std::s
 // For example: 7 keys ("a", "b", "c" and 4 more). `noun` is singular.
 std::string Examples(const std::vector<std::string>& names, const std::string& noun = "key");
 
-// Empty if a key has the prefix, or had it in the history. Also if the user may not know.
+// Warns if no key has the prefix, or had it in the history. Does not warn if the reads fail.
 Surprises IfUnused(const Client& client, const std::string& prefix);
-// For what may come before its keys, such as a rule. Only a misplaced slash is a surprise there.
+// For a prefix that need not have keys yet, such as that of a rule. Warns only of likely typos: a
+// misplaced slash, or an invisible character.
 Surprises IfMistyped(const Client& client, const std::string& prefix);
 
 }  // namespace client

@@ -41,7 +41,8 @@ auto With(Run run, const std::shared_ptr<Wanted>& wanted, More... more) {
 
 // Adds a paragraph below the flags in the help of a command.
 void AddNote(CLI::App* app, const std::string& text);
-// Each is a line without "datumctl". A group needs its commands first, or they show these too.
+// Each example is a command line without "datumctl". Add a group's commands before its examples, or
+// the commands inherit the examples.
 void AddExamples(CLI::App* app, const std::vector<std::string>& lines);
 
 CLI::Option* AddDuration(CLI::App* app, const std::string& name, absl::Duration* target,
@@ -60,12 +61,12 @@ void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string
                  const std::string& help);
 void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page);
 void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file);
-// --message, --propose and --bypass. The next one adds --dry-run to them, and the last one --wait
-// too.
+// AddReviewFlags adds --message, --propose, --rollout and --bypass. AddWriteFlags also adds
+// --dry-run, and AddRolloutFlags adds --dry-run and --wait.
 void AddReviewFlags(CLI::App* app, PrefixArguments* keys);
 void AddWriteFlags(CLI::App* app, PrefixArguments* keys);
 void AddRolloutFlags(CLI::App* app, PrefixArguments* keys);
-// Parts of those.
+// These add only the flags of a wait, or of a rollout's stages.
 void AddWaitFlags(CLI::App* app, PrefixArguments* keys);
 CLI::Option* AddStages(CLI::App* app, datum::policy::Strategy* strategy, const std::string& help);
 

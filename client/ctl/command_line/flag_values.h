@@ -31,7 +31,7 @@ struct PairedLine {
   std::string odd_message;
 };
 
-// Also those of the commands above it.
+// The long flags of `command` and of its parent commands.
 std::vector<std::string> LongFlagsOf(const CLI::App* command);
 
 // "--flag=" has an empty value. But in the commands of etcdctl, earlier releases have accepted

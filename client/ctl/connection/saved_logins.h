@@ -19,7 +19,7 @@
 namespace client {
 
 struct SavedLogin {
-  // The tokens go to no others. See ScopeOfLogin.
+  // The tokens are sent only to these endpoints. See ScopeOfLogin.
   std::set<std::string> endpoints;
   std::string token;
   std::string refresh_token;
@@ -38,7 +38,7 @@ std::optional<SavedLogin> FindLogin(const std::set<std::string>& endpoints);
 
 // Runs `change` while no other process changes a login. A refresh token may be good for one use.
 absl::Status WithLoginsLocked(absl::FunctionRef<absl::Status()> change);
-// Both require that lock.
+// Call both only inside WithLoginsLocked.
 absl::Status SaveLogin(const SavedLogin& login);
 absl::Status RemoveLogin(const SavedLogin& login);
 

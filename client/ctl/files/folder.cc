@@ -40,7 +40,7 @@ constexpr char kIgnoreFile[] = ".datumignore";
 // Kubernetes mounts files as links through this link, which it switches for each update.
 constexpr char kMountedData[] = "..data";
 
-// A hook in there would be run by git.
+// No file may be written into .git, because git would run a hook there.
 bool IsOfGit(absl::string_view part) { return absl::EqualsIgnoreCase(part, ".git"); }
 
 absl::Status Failed(const fs::path& path, const std::string& cause) {
@@ -79,7 +79,8 @@ class FolderReader {
            fs::read_symlink(path, error) == kMountedData / path.filename();
   }
 
-  // The links beside the data may lead to two versions, and come and go after the switch.
+  // Reads one version of a Kubernetes volume directly. During an update, the links beside ..data
+  // may lead to two different versions.
   absl::Status ReadMounted(const fs::path& folder, const fs::path& version,
                            const std::string& prefix) {
     RETURN_IF_ERROR(CheckLink(folder / kMountedData));

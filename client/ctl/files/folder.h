@@ -36,7 +36,7 @@ std::string_view WhyNoFile(const std::string& key, const std::string& prefix,
 
 struct Folder {
   Files files;
-  // Apart, so that no file can take back a flag.
+  // The two sets are separate, so that a "!" in a .datumignore cannot override a flag.
   Patterns excluded_by_flags;
   Patterns excluded_by_files;
 

@@ -11,8 +11,8 @@
 
 namespace client {
 
-// Returns those of the names in the folder. None outside a working copy, or if git ignores the
-// whole folder, as it does with the output of a build.
+// Returns the `names` in `folder` that git ignores. Returns none outside a working copy, or if git
+// ignores the whole folder, as it does with the output of a build.
 std::vector<std::string> IgnoredByGit(const std::string& folder, std::vector<std::string> names);
 
 }  // namespace client

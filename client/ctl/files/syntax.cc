@@ -15,8 +15,9 @@
 namespace client {
 namespace {
 
-// The judge reads YAML 1.1, as most applications do. Each row has some of its reasons, and a form
-// of YAML 1.2 that causes them in the line of the mistake, or in the line before.
+// CheckValue reads YAML 1.1, as most applications do, and so refuses some valid YAML 1.2. Each row
+// has a pattern for the error, and one for the YAML 1.2 that causes it in that line or the one
+// before.
 constexpr std::pair<const char*, const char*> kNewerYaml[] = {
     // A document without ---, a blank line with a tab, and characters that need no escape.
     {"", R"(^\.\.\.|^ *\t\s*($|#)|[\x7f-\x{9f}\x{feff}\x{fffe}\x{ffff}])"},
@@ -86,7 +87,7 @@ bool IsBrokenYaml(const std::string& content, const values::Mistake& mistake) {
   });
 }
 
-// The judge stops at its first mistake, which may be harmless. This looks for a later one.
+// CheckValue stops at its first mistake, which may be harmless. This looks for a later one.
 std::optional<values::Mistake> FindUnreadableYaml(const std::string& content) {
   constexpr int kDepthMax = 1000;
   int depth = 0;

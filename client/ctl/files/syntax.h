@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// syntax.h: asks the judge of policies about a file, and decides whether `apply` must refuse it.
+// syntax.h: checks a file's syntax as a policy would, and decides whether `apply` must refuse it.
 //
 // Threads: any.
 

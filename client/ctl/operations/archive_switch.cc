@@ -68,7 +68,7 @@ void PrintArchiveStatus(const ArchiveStatus& status) {
   if (!status.damage().empty()) std::cout << "Damage: " << base::Printable(status.damage()) << "\n";
 }
 
-// Empty if there is none.
+// Returns why `archive status --check` must fail, or an empty text.
 std::string ProblemOf(const ArchiveStatus& status, absl::Duration max_lag) {
   if (status.role() == ArchiveStatus::NONE) return "this member has no --archive-url";
   if (!status.error().empty()) return "the last attempt has failed";

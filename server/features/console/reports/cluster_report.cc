@@ -108,7 +108,8 @@ std::string ClusterReport::Combine(const std::vector<Survey::Reply>& replies) co
     console::MemberReport report;
     *member->mutable_source() = reply.Decode(&report);
     if (member->source().outcome() != console::Source::ANSWERED) continue;
-    // Otherwise the past would move whenever one member is slow.
+    // Add the age of the reply. Otherwise the times of events would shift whenever a member is
+    // slow.
     const int64_t age_ms = WholeMs(reply.age);
     report.set_uptime_ms(report.uptime_ms() + age_ms);
     for (console::RaftEvent& event : *report.mutable_events()) {

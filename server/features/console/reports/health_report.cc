@@ -32,7 +32,8 @@ absl::Status AddFirstLeases(const store::Reader& state, console::HealthResponse*
   return leases->status();
 }
 
-// The engine's estimates can be far off for a small prefix, so that is counted.
+// The engine's estimate can be far off for a small prefix, so the keys of such a prefix are
+// counted.
 absl::Status AddPrefixes(const store::KeySpace& keys, std::vector<store::PrefixSize> sizes,
                          console::HealthResponse* response) {
   constexpr uint64_t kCountedKeysMax = 2000;

@@ -18,7 +18,7 @@ export type View =
   | "health"
   | "users";
 
-export interface Place {
+export interface RouteParameters {
   key?: Bytes;
   prefix?: Bytes;
   other?: Bytes;
@@ -27,18 +27,18 @@ export interface Place {
   revision?: string;
 }
 
-export interface Route extends Place {
+export interface Route extends RouteParameters {
   view: string;
 }
 
-export function linkTo(view: View, place: Place = {}): string {
+export function linkTo(view: View, place: RouteParameters = {}): string {
   const fields = (Object.entries(place) as [string, Bytes | undefined][]).flatMap(
     ([name, value]) => (value === undefined ? [] : [`${name}=${toUrl(value)}`]),
   );
   return `#/${view}${fields.length > 0 ? "?" : ""}${fields.join("&")}`;
 }
 
-export function goTo(view: View, place: Place = {}): void {
+export function goTo(view: View, place: RouteParameters = {}): void {
   location.hash = linkTo(view, place);
 }
 

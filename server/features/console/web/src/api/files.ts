@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a person must tick before files are written. `datumctl apply` warns of the same.
+// The warnings that a person must confirm before files are written, as in `datumctl apply`.
 
 import { type Bytes, shown } from "../data/bytes";
 import { type Plan } from "../data/plan";

@@ -18,7 +18,7 @@ export function mayPass(error: unknown): boolean {
 }
 
 async function readAllAgain(): Promise<void> {
-  // First what decides which parts of the page remain. A part that goes would read in vain.
+  // These queries go first: they decide which parts of the page remain and need new data.
   const decides = ({ queryKey: [name] }: Query): boolean => name === "session" || name === "names";
   await queries.invalidateQueries({ predicate: decides });
   await new Promise(requestAnimationFrame);

@@ -93,7 +93,7 @@ export async function finishSignOn(): Promise<void> {
   const redirect = new URLSearchParams(query);
   if (!redirect.has("state")) return;
   const begun = takeAttempt(redirect);
-  // The code must not stay in the history.
+  // The code must not stay in the browser's history.
   history.replaceState(null, "", location.pathname + (begun?.place ?? ""));
   if (begun) {
     const next = await redeem(begun, redirect);

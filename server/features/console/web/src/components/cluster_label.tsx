@@ -3,7 +3,7 @@
 import { type ReactNode } from "react";
 import { LABEL, LABEL_COLOR } from "../page";
 
-/** It stands wherever a person could take one cluster for another. */
+/** Shows the cluster's label wherever a person could confuse two clusters. */
 export function ClusterLabel(): ReactNode {
   return (
     LABEL && (

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a person must tick before a plan is written. `datumctl` warns of the same.
+// The warnings that a person must confirm before a plan is written, as in `datumctl`.
 
 import { t } from "../language/translate";
 import { type Bytes, shown } from "./bytes";

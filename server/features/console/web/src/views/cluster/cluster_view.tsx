@@ -35,7 +35,7 @@ async function observe(): Promise<Observation> {
   };
 }
 
-/** The way on, when the member that served the page is gone. */
+/** Links to the other members' consoles, for when the member that served the page is gone. */
 function OtherConsoles({ cluster, readAt }: Observation): ReactNode {
   const others = (cluster.members ?? []).flatMap(({ source, client_urls = [] }) => {
     const url = client_urls.find((one) => /^https?:\/\//.test(one));

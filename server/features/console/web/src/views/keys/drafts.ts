@@ -38,7 +38,7 @@ export function dropAllDrafts(): void {
   drafts.set(new Map());
 }
 
-/** Drops those of another user. */
+/** Drops the drafts of any other user. */
 export function keepDraftsOf(user: string): void {
   if (owner && user !== owner) dropAllDrafts();
   owner = user;

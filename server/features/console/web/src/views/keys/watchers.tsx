@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who has it: the applications and other watches of a key on all members.
+// Lists the applications and other watchers of a key on all members.
 
 import { useQuery } from "@tanstack/react-query";
 import { RadioTower } from "lucide-react";
