@@ -12,18 +12,23 @@ import (
 	"datum.dev/tests/must"
 )
 
+// The folder unit has the classes of client/spring/src/test.
+var unitProject = projects.Shared(func(t testing.TB) string {
+	project := springProject(t)
+	projects.Build(t, project, `mkdir -p unit/kinds; cp "$TESTS/kinds/choices.txt" unit/kinds; cp "$TESTS/kinds/Kinds.java.txt" unit/Kinds.java
+		javac -encoding UTF-8 -proc:none -parameters -cp 'lib/*:cloud/*:jasypt/*:junit/*' -d unit unit/Kinds.java "$TESTS"/shop/*.java`,
+		"TESTS="+projects.Checkout(t)+"/client/spring/src/test")
+	return project
+})
+
 // The unit tests in client/spring/src/test need no cluster. They run here, and not with Maven, so that
 // a user's `mvn install` neither builds nor downloads anything for them.
 func TestTheStarter(t *testing.T) {
 	t.Parallel()
-	project, seed := springProject(t), must.Seed(t)
-	projects.Build(t, project, `mkdir -p unit/kinds; cp "$TESTS/kinds/choices.txt" unit/kinds; cp "$TESTS/kinds/Kinds.java.txt" unit/Kinds.java
-		javac -encoding UTF-8 -proc:none -parameters -cp 'lib/*:cloud/*:jasypt/*:junit/*' -d unit unit/Kinds.java "$TESTS"/shop/*.java`,
-		"TESTS="+projects.Checkout(t)+"/client/spring/src/test")
+	project, seed := unitProject(t), must.Seed(t)
 	kinds := map[string]string{"Boot 3 with jasypt": "lib3/*:jasypt/*", "Boot 4 with Cloud": "lib/*:cloud/*"}
 	if must.RunLong() {
 		kinds["Boot 3 with Cloud"], kinds["Boot 4"] = "lib3/*:cloud3/*", "lib/*"
-		t.Run("effects", compareEffectsWithRuns)
 	}
 	for name, jars := range kinds {
 		t.Run(name, func(t *testing.T) {
@@ -42,4 +47,9 @@ func TestTheStarter(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Benchmark.java prints its own figures. It gets the JVM's default compilers, as an application does.
+func BenchmarkTheStarter(b *testing.B) {
+	b.Log(projects.Build(b, unitProject(b), "unset JAVA_TOOL_OPTIONS; java -cp 'unit:lib/*' shop.Benchmark"))
 }

@@ -31,7 +31,7 @@ class CloudTest extends KindsRig {
     application.getBean(ContextRefresher.class).refresh();
     // This refresh may bring what has waited for a restart. It gives a random id another value,
     // runs no runner, and starts a second thread.
-    String spoilt = "(effects|prepared|filled|polled|added|traced).*";
+    String spoilt = "(effects|prepared|filled|polled|added|noted|pushed).*";
     state()
         .forEach(
             (part, got) ->

@@ -33,11 +33,9 @@ class FreshStartsTest extends KindsRig {
           record.number copied.text value.port value.prot value.host condition.on early.text
           opened.text mixed.text far.text kept.number condition.text spel.text carried.text cron.at
           pool.max itself.text ready.text loud.text printed.text task.text delay.ms feature.on
-          feature.key closed.text first.text optional.text prepared.text job.cron filled.text
-          polled.text added.paths child.text wrapped.number product.text handed.text mapped.text
-          helped.text asked.text supplied.text heard.text lent.text provided.text traced.text
-          tenant.text constant.entries.a checked.text proxied.text row.text recent.text
-          triggered.text future.text held.text
+          feature.key closed.text optional.text prepared.text job.cron filled.text polled.text
+          added.paths child.text wrapped.number product.text handed.text lent.text provided.text
+          constant.entries.a triggered.text noted.text pushed.text assigned.text
           """
               .split("\\s+"));
 
@@ -77,9 +75,7 @@ class FreshStartsTest extends KindsRig {
       Map<String, String> before, Map<String, String> fresh, ReportRequest report, String story) {
     Map<String, String> want = new TreeMap<>(fresh);
     for (String setting : report.getNeedsRestart().split(", ")) {
-      // A setter changes another bean, and a thread may keep what it reads. The state must be right
-      // all the same.
-      if (setting.isEmpty() || setting.startsWith("effects.") || setting.startsWith("busy.")) {
+      if (setting.isEmpty()) {
         continue;
       }
       assertTrue(READ_ONCE.contains(setting), setting + " needs a restart " + story);
@@ -119,11 +115,11 @@ class FreshStartsTest extends KindsRig {
     plan(present.with("scoped", "scoped.number=0"));
     plan(present.with("effects", "effects.zone=north\neffects.rate=0"));
     // A random change may be refused as a whole. These two are good.
-    plan(present.withAll("", 1));
+    plan(present.withAll("", 1), "triggered.text");
     assertNotNull(steps.get(steps.size() - 1).fresh, "the second choices do not start");
     plan(present.withAll("rules", 2));
-    // A cache may have entries with the value in between.
-    plan(present.without("caches"), "mapped.text", "asked.text", "triggered.text", "effects.rate");
+    // Nothing takes an entry out of a shared default.
+    plan(present.without("defaults"), "constant.entries.a");
   }
 
   private void planLogLevels() throws IOException {

@@ -111,7 +111,7 @@ class TrialsTest extends Rig {
   @Test
   void readinessAfterDrainEndsNoStart() {
     start(FLAGS, Shop.class, Moody.class);
-    // As in a request, no method on this stack could keep the value.
+    // A request reads the property.
     CompletableFuture.completedFuture("city")
         .thenApplyAsync(application.getEnvironment()::getProperty)
         .join();

@@ -3,75 +3,103 @@
 package dev.datum.spring;
 
 import dev.datum.spring.Code.Use;
-import java.util.Iterator;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.springframework.asm.ClassReader;
+import org.springframework.asm.ClassVisitor;
 import org.springframework.asm.Handle;
+import org.springframework.asm.MethodVisitor;
+import org.springframework.asm.Opcodes;
+import org.springframework.asm.SpringAsmInfo;
 import org.springframework.asm.Type;
+import org.springframework.util.ClassUtils;
 
-/**
- * Lists what one method uses. A callee that takes an Object may read all of it, as a text or a
- * serializer does. So the list also gets a call whose descriptor has the operand's real type.
- */
-final class Body extends Operands<Type> {
-  private static final String KEEP_NOTHING =
-      "requireNonNull|notNull|checkNotNull.*|trace|debug|info|warn|error";
-
+/** Lists the calls and field accesses in the bytecode of one method. It tracks no values. */
+final class Body extends MethodVisitor implements Opcodes {
   private final Class<?> type;
   private final List<Use> uses;
 
-  Body(Class<?> type, int access, String descriptor, List<Use> uses) {
+  private Body(Class<?> type, List<Use> uses) {
+    super(SpringAsmInfo.ASM_VERSION);
     this.type = type;
     this.uses = uses;
-    Iterator<Type> types = operandTypes((access & ACC_STATIC) == 0, descriptor).iterator();
-    begin(access, descriptor).forEach(parameter -> parameter.add(types.next()));
+  }
+
+  /** Returns the lists of a class by method name, or null if the class file cannot be read. */
+  static Map<String, List<Use>> parse(Class<?> type) {
+    Map<String, List<Use>> methods = new HashMap<>();
+    ClassVisitor visitor =
+        new ClassVisitor(SpringAsmInfo.ASM_VERSION) {
+          @Override
+          public MethodVisitor visitMethod(int flags, String name, String d, String s, String[] e) {
+            return new Body(type, methods.computeIfAbsent(name, n -> new ArrayList<>()));
+          }
+        };
+    try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
+      new ClassReader(file).accept(visitor, ClassReader.SKIP_DEBUG);
+      return methods;
+    } catch (IOException | IllegalArgumentException unreadable) {
+      return null;
+    }
   }
 
   @Override
-  Set<Type> onMember(int opcode, String owner, String name, String types, List<Set<Type>> in) {
-    add(opcode, owner, name, types);
-    if (!types.startsWith("(")) {
-      return Set.of(Type.getType(types));
-    }
-    Type[] declared = Type.getArgumentTypes(types);
-    for (int i = 0; i < declared.length; i++) {
-      if (declared[i].equals(Type.getType(Object.class)) && !name.matches(KEEP_NOTHING)) {
-        escape(in.get(in.size() - declared.length + i));
+  public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
+    add(opcode, owner, name, descriptor);
+  }
+
+  @Override
+  public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean i) {
+    // Newer compilers pass each object in a string concatenation to String.valueOf() first.
+    if (owner.equals("java/lang/String") && name.equals("valueOf") && !uses.isEmpty()) {
+      Use previous = uses.get(uses.size() - 1);
+      if (previous.opcode() == GETFIELD) {
+        addToString(Type.getType(previous.descriptor()));
       }
     }
-    return Set.of(Type.getReturnType(types));
+    add(opcode, owner, name, descriptor);
   }
 
-  /** A lambda counts as called at once. A record's toString() names its fields here. */
+  /** A lambda counts as called where it is created. A record's toString() lists its fields here. */
   @Override
-  void onDynamic(String name, List<Handle> targets, List<Set<Type>> operands) {
-    for (Handle target : targets) {
-      int opcode = target.getTag() == H_INVOKESTATIC ? INVOKESTATIC : INVOKEVIRTUAL;
-      add(opcode, target.getOwner(), target.getName(), target.getDesc());
+  public void visitInvokeDynamicInsn(
+      String name, String descriptor, Handle h, Object... constants) {
+    for (Object constant : constants) {
+      if (constant instanceof Handle target) {
+        int opcode = target.getTag() == H_INVOKESTATIC ? INVOKESTATIC : INVOKEVIRTUAL;
+        add(opcode, target.getOwner(), target.getName(), target.getDesc());
+      }
     }
     if (name.startsWith("makeConcat")) {
-      operands.forEach(this::escape);
+      Stream.of(Type.getArgumentTypes(descriptor)).forEach(this::addToString);
     }
   }
 
-  @Override
-  void onArrayStore(Set<Type> array, Set<Type> value) {
-    escape(value);
+  private void addToString(Type operand) {
+    if (operand.getSort() == Type.OBJECT && !operand.getClassName().startsWith("java.")) {
+      add(INVOKEVIRTUAL, operand.getInternalName(), "toString", "()Ljava/lang/String;");
+    }
   }
 
-  private void escape(Set<Type> value) {
-    value.stream()
-        .filter(one -> one.getSort() == Type.OBJECT && !one.getClassName().startsWith("java."))
-        .map(one -> Type.getMethodDescriptor(Type.VOID_TYPE, one))
-        .forEach(descriptor -> uses.add(new Use(INVOKESTATIC, Object.class, "", descriptor)));
-  }
-
-  private void add(int opcode, String owner, String name, String descriptor) {
-    Class<?> home = Code.load(owner, type);
-    if (home != null) {
-      Use use = new Use(opcode, home, name, descriptor);
-      uses.add(use);
-      Code.tasksMadeBy(use, type).forEach(task -> uses.add(Use.call(home, task.getName())));
+  private void add(int opcode, String ownerName, String name, String descriptor) {
+    try {
+      Class<?> owner = Class.forName(ownerName.replace('/', '.'), false, type.getClassLoader());
+      uses.add(new Use(opcode, owner.isArray() ? Object.class : owner, name, descriptor));
+      // An anonymous class, a Runnable or a Callable counts as called too, like a lambda.
+      if (name.equals("<init>") && !Code.isOfJava(owner) && !owner.isAssignableFrom(type)) {
+        Stream.of(owner.getDeclaredMethods())
+            .filter(method -> !Modifier.isStatic(method.getModifiers()))
+            .filter(method -> owner.isAnonymousClass() || method.getName().matches("run|call"))
+            .forEach(method -> uses.add(Use.call(owner, method.getName())));
+      }
+    } catch (ClassNotFoundException | LinkageError missing) {
+      // The application lacks an optional dependency, so this instruction never runs.
     }
   }
 }

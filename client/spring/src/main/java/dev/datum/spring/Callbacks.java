@@ -8,7 +8,6 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.support.RootBeanDefinition;
@@ -24,6 +23,8 @@ final class Callbacks {
       "(?s).*(ContextRefreshed|Application(Started|Ready)|WebServerInitialized)Event.*";
   private static final String STARTS =
       ".*Thread\\.start|.*(Timer|Executor|Scheduler).*\\.(execute|submit|schedule.*)";
+  // Nothing stops an aspect or a queue's listener.
+  private static final String REGISTERED_ONCE = "(?!.*Event).*Listener|Aspect";
   private static final String INFERRED = RootBeanDefinition.INFER_METHOD;
 
   private Callbacks() {}
@@ -57,7 +58,9 @@ final class Callbacks {
     return Lifecycle.class.isAssignableFrom(type)
         || uses.stream().anyMatch(Use::isWrite)
         || Code.fieldsOf(uses, use -> true).stream().anyMatch(Fields::mayBeFilled)
-        || outlivesItsEnd(type, definition);
+        || Code.isAnnotated(type, REGISTERED_ONCE)
+        || hasMethodWith(type, REGISTERED_ONCE)
+        || !hasEnd(type, definition) && startsWork(type, definition);
   }
 
   static boolean hasEnd(Class<?> type, RootBeanDefinition definition) {
@@ -79,33 +82,16 @@ final class Callbacks {
   }
 
   private static boolean hasMethodWith(Class<?> type, String annotation) {
-    return hasMethod(type, method -> Code.isAnnotated(method, annotation));
-  }
-
-  static boolean hasMethod(Class<?> type, Predicate<Method> test) {
     try {
-      return Code.methodsOf(type).anyMatch(test);
+      return Code.methodsOf(type).anyMatch(method -> Code.isAnnotated(method, annotation));
     } catch (IllegalStateException | LinkageError needsMissingClasses) {
       return false;
     }
   }
 
-  /** True if a callback of the start, or a cache, keeps what an earlier instance has read. */
+  /** True if a callback of the start keeps what an earlier instance has read. */
   static boolean readValues(Class<?> type) {
-    return !ownFieldsAtStart(type).isEmpty()
-        || Code.isAnnotated(type, Caches.ANNOTATIONS)
-        || hasMethodWith(type, Caches.ANNOTATIONS);
-  }
-
-  /** Nothing stops an aspect, a queue's listener, or the thread of a bean without an end. */
-  private static boolean outlivesItsEnd(Class<?> type, RootBeanDefinition definition) {
-    try {
-      return Stream.concat(Stream.of(type), Code.methodsOf(type))
-              .anyMatch(place -> Code.isAnnotated(place, "(?!.*Event).*Listener|Aspect"))
-          || !hasEnd(type, definition) && startsWork(type, definition);
-    } catch (IllegalStateException | LinkageError needsMissingClasses) {
-      return false;
-    }
+    return !ownFieldsAtStart(type).isEmpty();
   }
 
   static boolean startsWork(Class<?> type, RootBeanDefinition definition) {

@@ -53,8 +53,8 @@ final class Changer {
   }
 
   /**
-   * Goes to the alternative if a start would fail only with the live snapshot. If both
-   * have a fault, Spring reports it. `choice` is null without imports.
+   * Goes to the alternative if a start would fail only with the live snapshot. If both have a
+   * fault, Spring reports it. `choice` is null without imports.
    */
   Settings start(Choice choice) {
     Snapshot other = choice == null ? null : choice.alternative;
@@ -123,8 +123,6 @@ final class Changer {
       // A setter may have given a refused value to any other class. This gives it the old one.
       concerned.forEach(name -> quietly(() -> beans.bind(name, from.apply(name))));
       throw Refusal.of("the change", error);
-    } finally {
-      concerned.forEach(name -> orRestart(changed, () -> restarts.noteTrial(name, changed)));
     }
     trials.forEach(
         (name, trial) -> {
@@ -230,7 +228,6 @@ final class Changer {
       throw Refusal.of(bean, error);
     } finally {
       held.close();
-      orRestart(changed, () -> restarts.noteCaches(before, next, changed));
     }
   }
 
@@ -268,7 +265,7 @@ final class Changer {
     try {
       work.run();
     } catch (RuntimeException | LinkageError error) {
-      Refresher.LOG.debug("A search for copies or a return from a rollout has failed", error);
+      Refresher.LOG.debug("A bean or a listener has failed with the earlier values", error);
       restarts.keepForGood(changed);
     }
   }

@@ -54,72 +54,13 @@ final class Copies {
     }
   }
 
-  /** The fields that may have been copied at any time, and not only at the start. */
-  Set<Field> takenByCaches(Set<String> created) {
-    try {
-      Set<Use> uses = usesOutsideBeans();
-      for (String bean : created) {
-        if (factory.containsBeanDefinition(bean) && !bean.equals(name) && mayMeet(bean)) {
-          List<Use> caches = lastingCachesOf(bean);
-          List<Use> once = stepsAtStart(bean);
-          caches.removeIf(cache -> once.contains(cache) && !Caches.hasTrigger(cache));
-          uses.addAll(reach(bean, caches));
-        }
-      }
-      Set<Field> taken = readsOf(uses, uses.stream().anyMatch(this::mayMeanSource));
-      taken.addAll(takenByOwnCaches());
-      return taken;
-    } catch (RuntimeException | LinkageError unknown) {
-      Refresher.LOG.debug("Any class may have copied from " + name, unknown);
-      return all();
-    }
-  }
-
-  private List<Use> lastingCachesOf(String bean) {
-    List<Use> caches = new ArrayList<>(Caches.methodsOf(beans.typeOf(bean)));
-    if (!factory.containsSingleton(bean)) {
-      caches.removeIf(cache -> !Caches.keepsElsewhere(cache.owner(), cache.name()));
-    }
-    return caches;
-  }
-
   /** True if a second instance of the source would meet what the first has left elsewhere. */
-  boolean leavesTraces() {
+  boolean buildsOnStatics() {
     try {
-      List<Use> steps = stepsAtStart(name);
-      return !Code.isOfSpring(homeOf(name))
-          && (Traces.buildOnStatics(reach(name, steps)) || Traces.areLeftBySteps(source, steps));
+      return !Code.isOfSpring(homeOf(name)) && Code.buildOnStatics(reach(name, stepsAtStart(name)));
     } catch (RuntimeException | LinkageError unknown) {
       return false;
     }
-  }
-
-  /** Those of main(), of static initialisers, and of the caches in classes that are no beans. */
-  private Set<Use> usesOutsideBeans() {
-    List<Class<?>> types = typesOfApplication();
-    Set<Use> uses = new HashSet<>(types.stream().flatMap(Code::callsOf).toList());
-    uses.addAll(reach(name, uses));
-    uses.removeIf(use -> !isOfApplication(use.owner()));
-    Set<Use> steps = new HashSet<>();
-    for (Use use : uses) {
-      if (Caches.mayKeep(use.owner(), use.name())
-          && types.stream().noneMatch(use.owner()::isAssignableFrom)) {
-        steps.add(use);
-      }
-      if (use.owner() != source) {
-        steps.add(Use.call(use.owner(), Caches.STATIC_INITIALISER));
-      }
-    }
-    for (Class<?> type : beans.injectedTypes) {
-      if (isOfApplication(type)) {
-        steps.add(Use.call(type, "<init>"));
-        steps.addAll(Caches.methodsOf(type));
-      }
-    }
-    Set<Use> reached = reach(name, steps);
-    List<Use> mains = types.stream().map(type -> Use.call(type, "main")).toList();
-    reached.addAll(Code.reach(mains, it -> it.owner() == source ? List.of(source) : List.of()));
-    return reached;
   }
 
   private Set<Field> all() {
@@ -137,23 +78,6 @@ final class Copies {
     List<Use> steps = new ArrayList<>(Callbacks.atStart(source));
     steps.removeAll(Recipe.stepsOf(source, beans.definition(name)));
     return readsOf(reach(name, steps), true);
-  }
-
-  /** A cache that a setter empties is none. */
-  private Set<Field> takenByOwnCaches() {
-    Set<Use> repeated = beans.recipeOf(name).repeatedCalls();
-    Set<Field> renewed = beans.recipeOf(name).assignedBySetters();
-    Set<Field> taken = new HashSet<>();
-    for (Use cache : lastingCachesOf(name)) {
-      Set<Field> filled = Caches.filledBy(cache);
-      if (!repeated.contains(cache)
-          && (!renewed.containsAll(filled) || Caches.isCached(source, cache.name()))) {
-        Set<Field> read = readsOf(reach(name, List.of(cache)), true);
-        read.removeAll(filled);
-        taken.addAll(read);
-      }
-    }
-    return taken;
   }
 
   private Set<Field> readsOf(Set<Use> uses, boolean meetsSource) {
@@ -179,7 +103,7 @@ final class Copies {
   /** The fields of the source that the bean's start assigns. */
   Set<Field> filledBy(String bean) {
     try {
-      Set<Use> uses = usesAtStart(bean, false);
+      Set<Use> uses = usesAtStart(bean);
       // A @Bean method that the start calls makes the source, and fills nothing.
       return uses.stream().anyMatch(it -> it.name().equals("<init>") && it.owner() == source)
           ? Set.of()
@@ -190,7 +114,7 @@ final class Copies {
   }
 
   private Set<Field> takenByOther(String bean) {
-    Set<Use> uses = usesAtStart(bean, true);
+    Set<Use> uses = usesAtStart(bean);
     boolean isDependent = dependents.contains(bean);
     boolean isUnknown =
         uses.stream().anyMatch(use -> use == Code.UNKNOWN ? isDependent : isHandedOut(use))
@@ -217,13 +141,8 @@ final class Copies {
             || isOfApplication(beans.typeOf(bean)));
   }
 
-  private Set<Use> usesAtStart(String bean, boolean withCaches) {
-    if (!mayMeet(bean)) {
-      return Set.of();
-    }
-    List<Use> steps = stepsAtStart(bean);
-    steps.addAll(withCaches ? Caches.methodsOf(beans.typeOf(bean)) : List.of());
-    return reach(bean, steps);
+  private Set<Use> usesAtStart(String bean) {
+    return mayMeet(bean) ? reach(bean, stepsAtStart(bean)) : Set.of();
   }
 
   private List<Use> stepsAtStart(String bean) {

@@ -35,9 +35,7 @@ import org.springframework.util.ResourceUtils;
 import org.springframework.util.StringValueResolver;
 
 /** Lets Spring resolve each @Value and schedule, and so finds what would stop a start. */
-final class Injections {
-  private record Place(String bean, String text, DependencyDescriptor descriptor) {}
-
+record Injections(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
   /** It has no scheduler, so its tasks never run. */
   private static final class Planner extends ScheduledAnnotationBeanPostProcessor {
     Object plan(Scheduled schedule, StringValueResolver resolver) {
@@ -45,16 +43,6 @@ final class Injections {
       processScheduled(schedule, ClassUtils.getMethod(Runnable.class, "run"), (Runnable) () -> {});
       return this;
     }
-  }
-
-  private final DefaultListableBeanFactory factory;
-  private final Reads reads;
-  private final PropertiesBeans beans;
-
-  Injections(DefaultListableBeanFactory factory, Reads reads, PropertiesBeans beans) {
-    this.factory = factory;
-    this.reads = reads;
-    this.beans = beans;
   }
 
   /**
@@ -65,10 +53,7 @@ final class Injections {
     checkValues(bean, trial, good, hasBeans);
     checkSchedules(bean, trial, good);
     for (String text : factory.getBean("datumPlaceholders", Placeholders.class).of(bean)) {
-      if (newFailure(trial, good, () -> factory.resolveEmbeddedValue(text))
-          instanceof RuntimeException error) {
-        throw Refusal.of(bean, error);
-      }
+      refuseNewFailure(bean, trial, good, () -> factory.resolveEmbeddedValue(text));
     }
   }
 
@@ -85,10 +70,7 @@ final class Injections {
           && (ClassUtils.isPrimitiveOrWrapper(type) || type.isEnum() || type == Duration.class)) {
         String dashed = DataObjectPropertyName.toDashedForm(property.getName());
         var name = Layer.relaxed(declared.prefix() + "." + dashed);
-        if (newFailure(trial, good, () -> binder().bind(name, Bindable.of(type)))
-            instanceof RuntimeException error) {
-          throw Refusal.of(bean, error);
-        }
+        refuseNewFailure(bean, trial, good, () -> binder().bind(name, Bindable.of(type)));
       }
     }
   }
@@ -119,9 +101,8 @@ final class Injections {
         () ->
             Binder.get(environment)
                 .bind("spring.main", Bindable.ofInstance(new SpringApplication()));
-    if (changed.stream().anyMatch(name -> name.startsWith("spring.main."))
-        && newFailure(trial, good, main) instanceof RuntimeException error) {
-      throw Refusal.of("spring.main", error);
+    if (changed.stream().anyMatch(name -> name.startsWith("spring.main."))) {
+      refuseNewFailure("spring.main", trial, good, main);
     }
     Supplier<Object> log = () -> open(environment.getProperty("logging.config", ""));
     if (newFailure(trial, good, log) instanceof RuntimeException error) {
@@ -160,19 +141,33 @@ final class Injections {
   }
 
   private void checkValues(String bean, Snapshot trial, Snapshot good, boolean hasBeans) {
-    for (Place place : found(bean, () -> placesOf(bean))) {
-      Supplier<Object> text = () -> factory.resolveEmbeddedValue(place.text);
-      Supplier<Object> value = () -> factory.resolveDependency(place.descriptor, place.bean);
-      if ((hasBeans || !place.text.contains("#{"))
+    for (DependencyDescriptor point : found(bean, () -> descriptorsOf(bean))) {
+      String expression = expressionOf(point);
+      Supplier<Object> text = () -> factory.resolveEmbeddedValue(expression);
+      Supplier<Object> value = () -> factory.resolveDependency(point, bean);
+      if ((hasBeans || !expression.contains("#{"))
           && !attempt(trial, text).equals(attempt(good, text))
           && newFailure(trial, good, value) instanceof RuntimeException error) {
-        String type = place.descriptor.getResolvableType().toString();
+        String type = point.getResolvableType().toString();
         throw new Refusal(
             attempt(trial, text) instanceof IllegalArgumentException
-                ? "%s is missing, which the bean %s needs".formatted(place.text, place.bean)
-                : "%s is no valid %s for the bean %s".formatted(place.text, type, place.bean),
+                ? "%s is missing, which the bean %s needs".formatted(expression, bean)
+                : "%s is no valid %s for the bean %s".formatted(expression, type, bean),
             error);
       }
+    }
+  }
+
+  /** Returns the text of the @Value, or null without that annotation. */
+  private String expressionOf(DependencyDescriptor point) {
+    Object value = factory.getAutowireCandidateResolver().getSuggestedValue(point);
+    return value instanceof String text ? text : null;
+  }
+
+  private void refuseNewFailure(
+      String subject, Snapshot trial, Snapshot good, Supplier<Object> work) {
+    if (newFailure(trial, good, work) instanceof RuntimeException error) {
+      throw Refusal.of(subject, error);
     }
   }
 
@@ -202,17 +197,6 @@ final class Injections {
     }
   }
 
-  private List<Place> placesOf(String bean) {
-    List<Place> places = new ArrayList<>();
-    for (DependencyDescriptor descriptor : descriptorsOf(bean)) {
-      Object value = factory.getAutowireCandidateResolver().getSuggestedValue(descriptor);
-      if (value instanceof String text) {
-        places.add(new Place(bean, text, descriptor));
-      }
-    }
-    return places;
-  }
-
   private List<DependencyDescriptor> descriptorsOf(String bean) {
     List<DependencyDescriptor> all = new ArrayList<>();
     List<Executable> methods = new ArrayList<>();
@@ -236,6 +220,7 @@ final class Injections {
         all.add(new DependencyDescriptor(MethodParameter.forExecutable(method, i), true));
       }
     }
+    all.removeIf(point -> expressionOf(point) == null);
     return all;
   }
 }

@@ -2,7 +2,10 @@
 
 package dev.datum.spring;
 
+import java.util.Collection;
+import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import org.springframework.boot.origin.Origin;
 import org.springframework.boot.origin.OriginLookup;
 import org.springframework.core.env.AbstractEnvironment;
@@ -15,7 +18,7 @@ import org.springframework.core.env.MutablePropertySources;
  * bindings for good. But it looks into a source that holds an environment, and has a new cache for
  * each new object.
  */
-final class Listing extends AbstractEnvironment implements LiveMap {
+final class Listing extends AbstractEnvironment implements Map<String, Object> {
   private record Listed(Layer layer, MutablePropertySources documents) {}
 
   private final class Document extends EnumerablePropertySource<Map<String, Object>>
@@ -72,16 +75,6 @@ final class Listing extends AbstractEnvironment implements LiveMap {
   }
 
   @Override
-  public Reads reads() {
-    return imports.reads;
-  }
-
-  @Override
-  public String label() {
-    return label;
-  }
-
-  @Override
   public MutablePropertySources getPropertySources() {
     Layer layer = imports.reads.seen().layer(label);
     Listed listed = last;
@@ -95,5 +88,72 @@ final class Listing extends AbstractEnvironment implements LiveMap {
       last = listed;
     }
     return listed.documents;
+  }
+
+  @Override
+  public Object get(Object name) {
+    Snapshot snapshot = imports.reads.read(String.valueOf(name));
+    Object value = snapshot.layer(label).values.get(name);
+    return value == null ? null : snapshot.plain.getOrDefault(value.toString(), value);
+  }
+
+  @Override
+  public boolean containsKey(Object name) {
+    return get(name) != null;
+  }
+
+  @Override
+  public Set<String> keySet() {
+    return Collections.unmodifiableSet(imports.reads.list().layer(label).values.keySet());
+  }
+
+  @Override
+  public int size() {
+    return imports.reads.seen().layer(label).values.size();
+  }
+
+  @Override
+  public boolean isEmpty() {
+    return size() == 0;
+  }
+
+  @Override
+  public Set<Entry<String, Object>> entrySet() {
+    return all().entrySet();
+  }
+
+  @Override
+  public Collection<Object> values() {
+    return all().values();
+  }
+
+  @Override
+  public boolean containsValue(Object value) {
+    return all().containsValue(value);
+  }
+
+  @Override
+  public Object put(String name, Object value) {
+    return all().put(name, value);
+  }
+
+  @Override
+  public void putAll(Map<? extends String, ?> entries) {
+    all().putAll(entries);
+  }
+
+  @Override
+  public Object remove(Object name) {
+    return all().remove(name);
+  }
+
+  @Override
+  public void clear() {
+    all().clear();
+  }
+
+  private Map<String, Object> all() {
+    keySet().forEach(this::get);
+    return Collections.unmodifiableMap(imports.reads.seen().layer(label).values);
   }
 }

@@ -39,8 +39,6 @@ final class PropertiesBeans {
    */
   record Trial(Object instance, Update update, boolean isComplete, boolean isBound) {}
 
-  // Spring also injects objects that are no beans, such as validators and serializers.
-  final Set<Class<?>> injectedTypes = ConcurrentHashMap.newKeySet();
   private final DefaultListableBeanFactory factory;
   private final Reads reads;
   private final Map<String, ConfigurationPropertyName> prefixes = new LinkedHashMap<>();

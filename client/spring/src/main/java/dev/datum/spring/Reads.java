@@ -18,14 +18,12 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 
 /**
  * Decides which snapshot a thread sees, and notes who has read which property. A reader is a bean
- * that was being created, the start of the application, or a method that fills a cache.
+ * that was being created, or the start of the application.
  */
 final class Reads {
   /** `trial` is null for the live snapshot. `isRunning` tells whether the work still goes on. */
   private record Frame(String reader, boolean lasts, Snapshot trial, Supplier<Boolean> isRunning) {}
 
-  // The reader that stands for all caches. It has no birth, because a cache is filled at any time.
-  static final String CACHES = "(caches)";
   private static final String BINDING = "(binding) ";
   private static final String START = "(start) ";
   private static final String LATE = "(late) ";
@@ -43,8 +41,7 @@ final class Reads {
   private final Map<String, Snapshot> births = new ConcurrentHashMap<>();
   // The last read of each property that no reader has made.
   private final Map<String, Long> readAtMs = new ConcurrentHashMap<>();
-  // The beans that are no singletons. Their caches end with them.
-  private final Map<String, Class<?>> scopedTypes = new ConcurrentHashMap<>();
+  private final Set<String> prototypes = ConcurrentHashMap.newKeySet();
   // Revisions can come again after a restore, so they name no snapshot.
   private final AtomicLong switches = new AtomicLong();
   private volatile Snapshot live = new Snapshot();
@@ -120,19 +117,6 @@ final class Reads {
       readAtMs.put(ANY_NAME, System.currentTimeMillis());
     }
     readAtMs.put(property, System.currentTimeMillis());
-    StackWalker.StackFrame cache = Caches.amongCallers();
-    if (cache == null) {
-      return;
-    }
-    List<String> owners =
-        scopedTypes.keySet().stream()
-            .filter(bean -> cache.getDeclaringClass().isAssignableFrom(scopedTypes.get(bean)))
-            .toList();
-    owners.forEach(bean -> note(bean, property));
-    if (owners.isEmpty()
-        || Caches.keepsElsewhere(cache.getDeclaringClass(), cache.getMethodName())) {
-      note(CACHES, property);
-    }
   }
 
   /** Spring lists the properties only to look at those that exist. */
@@ -147,6 +131,7 @@ final class Reads {
 
   /** Whoever asks for a prototype may keep it, like a property. */
   void notePrototype(String bean) {
+    prototypes.add(bean);
     Deque<Frame> running = runningFrames();
     if (running != null && running.stream().anyMatch(Frame::lasts)) {
       read(propertyFor(bean));
@@ -173,10 +158,7 @@ final class Reads {
     return running == null ? live : Objects.requireNonNullElse(running.peek().trial, live);
   }
 
-  void beginCreation(String bean, Class<?> type, boolean isSingleton, Supplier<Boolean> isRunning) {
-    if (!isSingleton) {
-      scopedTypes.put(bean, type);
-    }
+  void beginCreation(String bean, boolean isSingleton, Supplier<Boolean> isRunning) {
     births.put(bean, live);
     push(new Frame(bean, isSingleton, null, isRunning));
   }
@@ -225,7 +207,7 @@ final class Reads {
 
   /** Those that concern the prototypes which the reader has got. */
   List<String> concerningPrototypes(String reader, Collection<String> properties) {
-    return scopedTypes.keySet().stream()
+    return prototypes.stream()
         .filter(bean -> hasGot(reader, bean))
         .flatMap(bean -> concerningAtAll(bean, properties).stream())
         .toList();

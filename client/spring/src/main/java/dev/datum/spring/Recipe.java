@@ -3,6 +3,7 @@
 package dev.datum.spring;
 
 import dev.datum.spring.Code.Use;
+import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -38,6 +39,8 @@ final class Recipe {
       Pattern.compile(
           "(add|put|remove|retain|clear|set|compute|merge|offer|push|replace|update|"
               + "increment|decrement|getAnd|compareAnd).*");
+  private static final String COLLECTIONS = "Ljava/util/(?!regex|logging).*";
+  private static final String INJECTS = "Autowired|Inject|Resource";
 
   final Class<?> type;
   // True for a pool or a library's client, which uses its properties once, at a time of its own.
@@ -100,7 +103,7 @@ final class Recipe {
             ? Use.call(type, "<init>")
             : Use.call(factory.getDeclaringClass(), factory.getName()));
     Code.methodsOf(type)
-        .filter(method -> Code.isAnnotated(method, "Autowired|Inject|Resource|Value"))
+        .filter(method -> Code.isAnnotated(method, INJECTS + "|Value"))
         .forEach(method -> steps.add(Use.call(type, method.getName())));
     return steps;
   }
@@ -159,8 +162,8 @@ final class Recipe {
             || all.stream().anyMatch(use -> use.owner() == type && use.name().equals("<init>"));
     return makesNewOne
         && isHarmless(all)
-        && !Traces.buildOnStatics(initialisation())
-        && !Traces.areLeftBySteps(type, stepsOf(type, definition));
+        && all.stream().noneMatch(use -> use.opcode() == Opcodes.PUTFIELD && isForeign(use, all))
+        && !Code.buildOnStatics(initialisation());
   }
 
   Set<Use> initialisation() {
@@ -173,12 +176,10 @@ final class Recipe {
 
   boolean isHarmless(Set<Use> uses) {
     boolean readsSharedCollection =
-        uses.stream()
-            .anyMatch(
-                use ->
-                    use.opcode() == Opcodes.GETSTATIC
-                        && !Code.isOfJava(use.owner())
-                        && use.descriptor().matches("Ljava/util/(?!regex|logging).*"));
+        injectedTypes().anyMatch(it -> it.descriptorString().matches(COLLECTIONS))
+            || uses.stream()
+                .filter(use -> use.descriptor().matches(COLLECTIONS) && !Code.isOfJava(use.owner()))
+                .anyMatch(use -> use.opcode() == Opcodes.GETSTATIC || isForeign(use, uses));
     return uses.stream().filter(Use::isCall).allMatch(it -> isHarmless(it, readsSharedCollection));
   }
 
@@ -193,6 +194,27 @@ final class Recipe {
     // A getter is harmless, unless it hands out another object's collection.
     return !callees(call).isEmpty()
         || (call.name() + call.descriptor()).matches("(get|is)[A-Z]\\w*\\(\\)(?!Ljava/util/).*");
+  }
+
+  /** True if the field may belong to another bean, because the code creates no such object. */
+  private boolean isForeign(Use field, Set<Use> uses) {
+    Class<?> owner = field.owner();
+    return !owner.isAssignableFrom(type)
+        && !isWithin(owner)
+        && uses.stream().noneMatch(use -> use.owner() == owner && use.name().equals("<init>"));
+  }
+
+  private Stream<Class<?>> injectedTypes() {
+    Method factory = definition.getResolvedFactoryMethod();
+    List<Executable> methods =
+        new ArrayList<>(
+            factory == null ? List.of(type.getDeclaredConstructors()) : List.of(factory));
+    Code.methodsOf(type).filter(method -> Code.isAnnotated(method, INJECTS)).forEach(methods::add);
+    return Stream.concat(
+        methods.stream().flatMap(method -> Stream.of(method.getParameterTypes())),
+        Fields.declaredBy(type).stream()
+            .filter(it -> Code.isAnnotated(it, INJECTS))
+            .map(Field::getType));
   }
 
   /** True if a removed entry could stay in a static map. */
@@ -212,22 +234,6 @@ final class Recipe {
         .anyMatch(use -> !Code.isOfJava(use.owner()) && use.owner().isAssignableFrom(type));
   }
 
-  /** The methods of the class that run for each new instance. */
-  Set<Use> repeatedCalls() {
-    Set<Use> calls = new HashSet<>(steps());
-    reach(steps()).stream()
-        .filter(use -> use.isCall() && use.owner().isAssignableFrom(type))
-        .forEach(use -> calls.add(Use.call(type, use.name())));
-    return calls;
-  }
-
-  /** True if binding one, even for a trial, changes something that no update takes back. */
-  boolean bindingLeavesTraces() {
-    List<Use> steps = stepsOf(type, definition);
-    steps.addAll(Callbacks.atCreation(type));
-    return !isOpaque && !Code.isOfSpring(type) && Traces.areLeftBySetters(this, steps);
-  }
-
   Set<Field> assignedBySetters() {
     List<Use> setters = steps().stream().filter(step -> step.name().startsWith("set")).toList();
     return Code.fieldsOf(reach(setters), Use::isWrite);
@@ -237,23 +243,17 @@ final class Recipe {
     return field.getDeclaringClass().isAssignableFrom(type);
   }
 
-  private List<Use> steps() {
-    List<Use> steps = stepsOf(type, definition);
-    steps.addAll(setters());
-    return steps;
-  }
-
   /** Also those of the classes of nested properties. */
-  List<Use> setters() {
+  private List<Use> steps() {
     Set<Class<?>> parts = new HashSet<>();
     addParts(type, parts);
-    List<Use> setters = new ArrayList<>();
+    List<Use> steps = stepsOf(type, definition);
     for (Class<?> part : parts) {
       Code.methodsOf(part)
           .filter(method -> method.getName().startsWith("set"))
-          .forEach(method -> setters.add(Use.call(part, method.getName())));
+          .forEach(method -> steps.add(Use.call(part, method.getName())));
     }
-    return setters;
+    return steps;
   }
 
   private void addParts(Type declared, Set<Class<?>> parts) {

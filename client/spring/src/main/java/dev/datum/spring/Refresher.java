@@ -58,17 +58,9 @@ final class Refresher
       }
       if (factory.containsBeanDefinition(name)) {
         boolean isSingleton = factory.getBeanDefinition(name).isSingleton();
-        reads.beginCreation(name, type, isSingleton, () -> factory.isCurrentlyInCreation(name));
+        reads.beginCreation(name, isSingleton, () -> factory.isCurrentlyInCreation(name));
       }
       return null;
-    }
-
-    @Override
-    public boolean postProcessAfterInstantiation(Object bean, String name) {
-      if (changer != null && !context.containsBeanDefinition(name)) {
-        changer.beans.injectedTypes.add(ClassUtils.getUserClass(bean));
-      }
-      return true;
     }
 
     /** This processor comes before the one that binds. */

@@ -2,8 +2,6 @@
 
 package dev.datum.spring;
 
-import static dev.datum.spring.Reads.CACHES;
-
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -54,35 +52,9 @@ final class Restarts {
         });
   }
 
-  /** For a change that is accepted or refused. */
-  void noteTrial(String bean, Set<String> changed) {
-    if (beans.recipeOf(bean).bindingLeavesTraces()) {
-      add(reads.concerningBinding(bean, changed), bean, forGood);
-    }
-  }
-
   /** Any thread may call this. */
   void keepForGood(Collection<String> properties) {
     properties.forEach(name -> forGood.add(settingOf(name)));
-  }
-
-  /** Both snapshots were live, so a cache may have values of each, also after a rollback. */
-  void noteCaches(Snapshot one, Snapshot other, Set<String> changed) {
-    boolean hasListed = reads.hasListed(CACHES);
-    add(hasListed ? List.copyOf(changed) : reads.concerning(CACHES, changed), CACHES, forGood);
-    add(reads.concerningPrototypes(CACHES, changed), CACHES, forGood);
-    for (String source : sources()) {
-      List<String> concerned = reads.concerningAtAll(source, changed);
-      if (concerned.isEmpty()) {
-        continue;
-      }
-      Set<Field> taken = new Copies(factory, beans, source).takenByCaches(reads.births().keySet());
-      if (carriersOf(source, new HashSet<>()).stream().anyMatch(it -> reads.hasGot(CACHES, it))) {
-        add(concerned, CACHES, forGood);
-      } else if (!taken.isEmpty()) {
-        add(thoseIn(taken, source, one, other, concerned), CACHES, forGood);
-      }
-    }
   }
 
   /** The beans in `kept` have @RefreshScope, but are not created again. */
@@ -117,15 +89,12 @@ final class Restarts {
         add(reads.concerningAtAll(bean, sinceStart), bean, stale);
       }
     }
-    List<String> sources = sources();
+    List<String> sources = new ArrayList<>(Cloud.scopedBeans(factory));
+    sources.addAll(beans.names());
     singletons.forEach(
         (birth, names) ->
             sources.forEach(source -> addCopied(source, birth, changes.get(birth), names, stale)));
     return stale;
-  }
-
-  private List<String> sources() {
-    return Stream.concat(Cloud.scopedBeans(factory).stream(), beans.names().stream()).toList();
   }
 
   /** A list counts as one setting. */
@@ -153,7 +122,7 @@ final class Restarts {
       // A start would put the bean's own value over the new one.
       taken.addAll(copies.filledBy(bean));
       if (!taken.isEmpty()) {
-        add(thoseIn(taken, source, birth, reads.live(), concerned), bean, to);
+        add(thoseIn(taken, source, birth, concerned), bean, to);
       }
     }
     for (String bean : carriersOf(source, new HashSet<>())) {
@@ -188,7 +157,7 @@ final class Restarts {
 
   /** Only for a plain class with setters it is known which property fills which field. */
   private List<String> thoseIn(
-      Set<Field> taken, String source, Snapshot from, Snapshot to, List<String> concerned) {
+      Set<Field> taken, String source, Snapshot from, List<String> concerned) {
     if (!beans.names().contains(source)
         || beans.isImmutable(source)
         || !factory.containsSingleton(source)
@@ -197,7 +166,7 @@ final class Restarts {
       return concerned;
     }
     List<String> copied =
-        beans.changedProperties(source, from, to).stream()
+        beans.changedProperties(source, from, reads.live()).stream()
             .filter(one -> taken.stream().anyMatch(one::leadsTo))
             .map(property -> property.name)
             .toList();

@@ -96,7 +96,7 @@ final class Scoped {
     Copies copies = new Copies(factory, beans, bean);
     return singletons().anyMatch(one -> !copies.filledBy(one).isEmpty())
         || beans.names().contains(bean) && beans.recipeOf(bean).sharesDefaults
-        || copies.leavesTraces()
+        || copies.buildsOnStatics()
         || Callbacks.needFirstInstance(beans.typeOf(bean), beans.definition(bean));
   }
 

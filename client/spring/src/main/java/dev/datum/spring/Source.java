@@ -8,8 +8,8 @@ import org.springframework.boot.origin.OriginTrackedValue;
 import org.springframework.core.env.MapPropertySource;
 
 /**
- * The one property source of a location. It stays in the environment for good, so libraries such
- * as jasypt may wrap it.
+ * The one property source of a location. It stays in the environment for good, so libraries such as
+ * jasypt may wrap it.
  */
 final class Source extends MapPropertySource implements OriginLookup<String> {
   Source(Location location, Imports imports) {
