@@ -2,8 +2,8 @@
 
 package dev.datum.spring;
 
-/** The bean that gives the application its newest good settings. Any thread may use it. */
+/** This bean gives the application its newest accepted settings. Any thread may use the bean. */
 public interface Datum {
-  /** Take all that one request needs from one result, so that it belongs to one revision. */
+  /** Returns the current settings. Call this once for each request, to get a single revision. */
   Settings settings();
 }

@@ -19,8 +19,8 @@ public class DatumAutoConfiguration {
   }
 
   @Bean
-  static Placeholders datumPlaceholders() {
-    return new Placeholders();
+  static DefinitionPlaceholders datumPlaceholders() {
+    return new DefinitionPlaceholders();
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -23,34 +23,34 @@ import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
-/** All locations of one application. They are read together, and so at one revision. */
+/** Holds all "datum:" imports of one application, and reads the imports at a single revision. */
 final class Imports {
-  /** Those of the applications that run in this JVM. */
+  /** The imports of each application that runs in this JVM. */
   static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
-  final Reads reads = new Reads();
+  final ReadTracker reads = new ReadTracker();
   private final Log log;
-  private final Set<Location> locations = new LinkedHashSet<>();
-  private final Map<String, Source> sources = new ConcurrentHashMap<>();
+  private final Set<ImportLocation> locations = new LinkedHashSet<>();
+  private final Map<String, DatumPropertySource> sources = new ConcurrentHashMap<>();
   private volatile ConfigurableEnvironment environment;
-  private Connection connection;
+  private ConnectionProperties connection;
   private String application;
   private List<String> profiles;
   private CloudPlatform platform;
   private boolean isRead;
-  // Closed at once, so that a start that fails leaves nothing open. Null if no member has answered.
-  private Config first;
+  // The start's connection, closed at once so that a failed start leaks nothing. Null on failure.
+  private Config initialConfig;
   private View cached;
-  private Choice choice;
+  private StartupChoice choice;
 
   Imports(Log log) {
     this.log = log;
   }
 
-  /** Returns null if the application imports nothing. A wrapper of a source shows its origin. */
+  /** Finds the environment's imports, also inside wrapped sources. Returns null without imports. */
   static Imports attachTo(ConfigurableEnvironment environment) {
     for (PropertySource<?> source : environment.getPropertySources()) {
-      if (source.getSource() instanceof Listing listing) {
+      if (source.getSource() instanceof LiveProperties listing) {
         listing.imports.environment = environment;
         return listing.imports;
       }
@@ -58,28 +58,31 @@ final class Imports {
     return null;
   }
 
-  /** The source of a location as the application has it. A wrapper may decrypt its values. */
-  PropertySource<?> wrapped(String label) {
-    var found = environment == null ? null : environment.getPropertySources().get(label);
-    return found == null ? sources.get(label) : found;
+  /** Returns the environment's source of this name, which may be a wrapper that decrypts values. */
+  PropertySource<?> installedSource(String sourceName) {
+    var found = environment == null ? null : environment.getPropertySources().get(sourceName);
+    return found == null ? sources.get(sourceName) : found;
   }
 
   /**
-   * Spring Cloud's refresh loads all imports again. It must get the running source, which has only
-   * accepted values.
+   * Returns the running application's imports during Spring Cloud's refresh, and otherwise this
+   * object. That refresh loads all imports again, and must not bring in refused values.
    */
-  Imports ownerOf(Location location) {
+  Imports ownerOf(ImportLocation location) {
     return RUNNING.stream()
-        .filter(other -> other.locations.contains(location) && Cloud.isCalling("context.refresh."))
+        .filter(
+            other ->
+                other.locations.contains(location) && SpringCloud.isCalling("context.refresh."))
         .max(Comparator.comparing(other -> other.connection.equals(connection)))
         .orElse(this);
   }
 
-  Location add(ConfigDataLocation given, Binder binder, List<String> profiles) {
-    Connection now = binder.bindOrCreate("datum", Connection.class);
+  ImportLocation add(ConfigDataLocation given, Binder binder, List<String> profiles) {
+    ConnectionProperties now = binder.bindOrCreate("datum", ConnectionProperties.class);
     application = binder.bind("spring.application.name", String.class).orElse("application");
-    Location location =
-        Location.of(given.getNonPrefixedValue(Location.SCHEME), application, given.isOptional());
+    ImportLocation location =
+        ImportLocation.of(
+            given.getNonPrefixedValue(ImportLocation.SCHEME), application, given.isOptional());
     if (locations.add(location) || !now.equals(connection)) {
       isRead = false;
     }
@@ -94,7 +97,7 @@ final class Imports {
     return location;
   }
 
-  Set<Location> locations() {
+  Set<ImportLocation> locations() {
     return locations;
   }
 
@@ -106,22 +109,22 @@ final class Imports {
     return platform;
   }
 
-  Config first() {
-    return first;
+  Config initialConfig() {
+    return initialConfig;
   }
 
-  /** The view that the cache file had at the start, or null. */
+  /** Returns the view that the cache file had at the start, or null. */
   View cached() {
     return cached;
   }
 
-  Choice choice() {
+  StartupChoice choice() {
     return choice;
   }
 
-  /** `health` may be null. */
+  /** Connects to the cluster. `health` may be null. */
   Config open(HealthCheck health) throws IOException, InterruptedException {
-    List<String> prefixes = locations.stream().map(Location::prefix).distinct().toList();
+    List<String> prefixes = locations.stream().map(ImportLocation::prefix).distinct().toList();
     return Config.open(
         connection
             .options(prefixes)
@@ -130,21 +133,22 @@ final class Imports {
             .onError(e -> log.warn(e.getMessage())));
   }
 
-  Source load(Location wanted) throws IOException {
+  DatumPropertySource load(ImportLocation wanted) throws IOException {
     if (!isRead) {
       isRead = true;
-      readFirst();
+      readInitialSnapshot();
     }
-    return sources.computeIfAbsent(wanted.label(), label -> new Source(wanted, this));
+    return sources.computeIfAbsent(
+        wanted.sourceName(), sourceName -> new DatumPropertySource(wanted, this));
   }
 
-  private void readFirst() throws IOException {
-    first = null;
-    choice = new Choice(connection.cacheFile(), new Snapshot(), new Snapshot());
+  private void readInitialSnapshot() throws IOException {
+    initialConfig = null;
+    choice = new StartupChoice(connection.cacheFile(), new Snapshot(), new Snapshot());
     try (Config config = open(null)) {
-      first = config;
+      initialConfig = config;
     } catch (IOException error) {
-      if (!locations.stream().allMatch(Location::optional)) {
+      if (!locations.stream().allMatch(ImportLocation::optional)) {
         throw error;
       }
       log.warn("The application starts without Datum: " + error.getMessage());
@@ -155,15 +159,15 @@ final class Imports {
       throw new IOException("the start was interrupted", error);
     }
     cached = readCacheFile();
-    Snapshot newest = first.readOnce(view -> new Snapshot(this, view, cached));
-    choice = new Choice(connection.cacheFile(), newest, snapshotOr(newest, cached));
+    Snapshot newest = initialConfig.readOnce(view -> new Snapshot(this, view, cached));
+    choice = new StartupChoice(connection.cacheFile(), newest, snapshotOr(newest, cached));
     reads.switchTo(choice.preferred);
   }
 
-  /** A reader gets the saved view by refusing the present one. Returns null if there is none. */
+  /** Returns the cached view, or null. The library offers that view when we reject the newest. */
   private View readCacheFile() {
     try {
-      return first.readOnce(view -> view != first.view() ? view : null);
+      return initialConfig.readOnce(view -> view != initialConfig.view() ? view : null);
     } catch (IllegalStateException none) {
       return null;
     }

@@ -16,7 +16,7 @@ import org.springframework.boot.logging.LoggerGroups;
 import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.context.ConfigurableApplicationContext;
 
-/** Gives the loggers the levels of "logging.level", as a start does. */
+/** Applies changes of "logging.level" to the running loggers. */
 final class LogLevels {
   private static final ConfigurationPropertyName NAME =
       ConfigurationPropertyName.of("logging.level");
@@ -25,10 +25,10 @@ final class LogLevels {
       "org\\.(apache|eclipse|hibernate\\.validator)\\..*\\.[A-Z].*|.*\\.actuate\\.endpoint\\.jmx";
 
   private final ConfigurableApplicationContext context;
-  // What the logging system's own files have set, for the loggers that a change has touched first.
+  // The level that each logger had before a change first set it, such as from logback.xml.
   private final Map<String, LogLevel> originals = new HashMap<>();
-  // The loggers whose level from the start is gone. Those files may have another one for them.
-  private final Set<String> unknown = new HashSet<>();
+  // Loggers that have lost the level set at the start. Their level in logback.xml is unknown.
+  private final Set<String> unrestorable = new HashSet<>();
 
   LogLevels(ConfigurableApplicationContext context) {
     this.context = context;
@@ -48,18 +48,19 @@ final class LogLevels {
     Map<String, LogLevel> old = byLogger(before);
     Map<String, LogLevel> next = byLogger(after);
     for (String logger : old.keySet()) {
-      LogLevel usual = logger.equals(LoggingSystem.ROOT_LOGGER_NAME) ? LogLevel.INFO : null;
+      LogLevel fallback = logger.equals(LoggingSystem.ROOT_LOGGER_NAME) ? LogLevel.INFO : null;
       if (!next.containsKey(logger)) {
-        system.setLogLevel(logger, originals.getOrDefault(logger, usual));
-        if (!originals.containsKey(logger) && (hasOwnFile() || logger.matches(SET_BY_BOOT))) {
-          unknown.add(logger);
+        system.setLogLevel(logger, originals.getOrDefault(logger, fallback));
+        if (!originals.containsKey(logger)
+            && (hasLoggingConfigFile() || logger.matches(SET_BY_BOOT))) {
+          unrestorable.add(logger);
         }
       }
     }
     next.forEach(
         (logger, level) -> {
           var present = old.containsKey(logger) ? null : system.getLoggerConfiguration(logger);
-          if (!unknown.remove(logger) && present != null) {
+          if (!unrestorable.remove(logger) && present != null) {
             originals.putIfAbsent(logger, present.getConfiguredLevel());
           }
           if (level != old.get(logger)) {
@@ -68,7 +69,7 @@ final class LogLevels {
         });
   }
 
-  /** Spring Cloud sets the levels again at each change, and knows no groups. */
+  /** Reapplies the levels of logger groups, which Spring Cloud's listener has overwritten. */
   void restoreGroups(Map<String, LogLevel> levels) {
     Map<String, LogLevel> overruled = byLogger(levels);
     overruled.keySet().retainAll(levels.keySet());
@@ -76,12 +77,12 @@ final class LogLevels {
     context.getBeanProvider(LoggingSystem.class).ifUnique(it -> overruled.forEach(it::setLogLevel));
   }
 
-  /** The properties that have been removed, and whose effect only a restart ends. */
-  List<String> unknown() {
-    return unknown.stream().map(logger -> NAME + "." + logger).toList();
+  /** Returns the removed properties whose loggers get the right level only with a restart. */
+  List<String> unrestorable() {
+    return unrestorable.stream().map(logger -> NAME + "." + logger).toList();
   }
 
-  private boolean hasOwnFile() {
+  private boolean hasLoggingConfigFile() {
     return context.getEnvironment().containsProperty("logging.config")
         || Stream.of("logback", "logback-spring", "log4j2", "log4j2-spring")
             .flatMap(stem -> Stream.of(".xml", ".properties", ".yaml", ".yml").map(stem::concat))

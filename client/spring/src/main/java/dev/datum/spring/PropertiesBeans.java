@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -30,24 +29,29 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
-/** Lets Spring bind new instances of the beans with @ConfigurationProperties. */
+/**
+ * Runs the trial of a change for the properties beans, which have {@code @ConfigurationProperties}.
+ * Spring binds new instances with the old and the new values, and their difference becomes a {@link
+ * BeanUpdate}. If a bean needs injection or initialisation, a {@link TrialBeanFactory} creates
+ * these instances, the trial beans.
+ */
 final class PropertiesBeans {
   /**
-   * `instance` belongs in the {@link Settings}, and `update` changes the running bean. Both may be
-   * null. With `isComplete`, that bean is then as a start would make it. Without `isBound`, Spring
-   * has not seen the values.
+   * `instance` goes into the {@link Settings}, and `update` changes the running bean. Both may be
+   * null. `isComplete` says that the update leaves the bean as a fresh start would. `isBound` says
+   * that Spring has bound and validated the new values.
    */
-  record Trial(Object instance, Update update, boolean isComplete, boolean isBound) {}
+  record TrialResult(Object instance, BeanUpdate update, boolean isComplete, boolean isBound) {}
 
   private final DefaultListableBeanFactory factory;
-  private final Reads reads;
+  private final ReadTracker reads;
   private final Map<String, ConfigurationPropertyName> prefixes = new LinkedHashMap<>();
-  // By name and class, because a @Bean method may declare another class than it returns.
-  private final Map<List<?>, Recipe> recipes = new ConcurrentHashMap<>();
-  // A post processor may put a wrapper in the place of the instance that Spring has bound.
+  // The key is the bean's name and class, because a @Bean method may return a subclass.
+  private final Map<List<?>, CreationAnalysis> analyses = new ConcurrentHashMap<>();
+  // The classes that Spring has bound. A post processor may replace the bean with a wrapper.
   private final Map<String, Class<?>> boundTypes = new ConcurrentHashMap<>();
 
-  PropertiesBeans(DefaultListableBeanFactory factory, Reads reads) {
+  PropertiesBeans(DefaultListableBeanFactory factory, ReadTracker reads) {
     this.factory = factory;
     this.reads = reads;
     for (String name : factory.getBeanNamesForAnnotation(ConfigurationProperties.class)) {
@@ -55,7 +59,7 @@ final class PropertiesBeans {
       if (factory.containsBeanDefinition(name)
           && !factory.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name))) {
         String prefix = factory.findAnnotationOnBean(name, ConfigurationProperties.class).prefix();
-        prefixes.put(name, Layer.relaxed(prefix));
+        prefixes.put(name, ImportedProperties.relaxed(prefix));
       }
     }
   }
@@ -64,26 +68,29 @@ final class PropertiesBeans {
     return prefixes.keySet();
   }
 
-  /** A class may refuse a name that it does not read, or check itself against another class. */
-  List<String> concernedBy(Set<String> changed) {
+  /** Includes beans that may reject an unknown name, or validate against an affected bean. */
+  List<String> affectedBy(Set<String> changed) {
     Predicate<String> isDirect =
         name ->
-            !reads.concerningAtAll(name, changed).isEmpty()
-                || changed.stream().map(Layer::relaxed).anyMatch(prefixes.get(name)::isAncestorOf);
+            !reads.readByBean(name, changed).isEmpty()
+                || changed.stream()
+                    .map(ImportedProperties::relaxed)
+                    .anyMatch(prefixes.get(name)::isAncestorOf);
     return names().stream()
         .filter(name -> isDirect.test(name) || injectedInto(name).stream().anyMatch(isDirect))
         .toList();
   }
 
-  /** Call it before a bean is bound, so that the recipe gets the static fields' first values. */
-  void noteType(String name, Class<?> type) {
+  /** Call this before the bean is bound, so that the analysis saves the static fields' defaults. */
+  void recordType(String name, Class<?> type) {
     boundTypes.put(name, type);
-    recipeOf(name);
+    analysisOf(name);
   }
 
-  Recipe recipeOf(String name) {
+  CreationAnalysis analysisOf(String name) {
     Class<?> type = typeOf(name);
-    return recipes.computeIfAbsent(List.of(name, type), key -> new Recipe(type, definition(name)));
+    return analyses.computeIfAbsent(
+        List.of(name, type), key -> new CreationAnalysis(type, definition(name)));
   }
 
   RootBeanDefinition definition(String name) {
@@ -94,7 +101,7 @@ final class PropertiesBeans {
     return definition(name).getAttribute(BindMethod.class.getName()) == BindMethod.VALUE_OBJECT;
   }
 
-  /** The singleton without its proxies, or null. */
+  /** Returns the singleton without its proxy, or null. */
   Object target(String name) {
     Object bean = factory.getSingleton(name);
     Object target = AopProxyUtils.getSingletonTarget(bean);
@@ -109,104 +116,112 @@ final class PropertiesBeans {
     return ClassUtils.getUserClass(bean == null ? factory.getType(name) : bean.getClass());
   }
 
-  /** Those of all beans, also without properties. */
+  /** Returns the classes of all created beans, not only of the properties beans. */
   Stream<Class<?>> createdTypes() {
-    return reads.births().keySet().stream()
+    return reads.createdWith().keySet().stream()
         .filter(factory::containsBeanDefinition)
         .filter(name -> factory.containsSingleton(name) || factory.getType(name) != null)
         .map(this::typeOf);
   }
 
-  /** Binds and validates an instance that is no bean. Returns null if only Spring can make one. */
+  /** Binds and validates a new instance. Returns null if only a bean factory can create one. */
   Object bind(String name, Snapshot snapshot) {
-    return keepingStatics(name, () -> bindNow(name, snapshot));
+    return restoringStatics(name, () -> bindInstance(name, snapshot));
   }
 
   /** Throws a {@link Refusal} if the bean could not start with `next`. */
-  Trial tryOut(String name, Snapshot from, Snapshot next) {
+  TrialResult runTrial(String name, Snapshot from, Snapshot next) {
     try {
-      return plan(name, from, next);
+      return prepareUpdate(name, from, next);
     } catch (LinkageError needsMissingClasses) {
       Refresher.LOG.debug("The bean " + name + " cannot be updated", needsMissingClasses);
-      return new Trial(null, null, false, false);
+      return new TrialResult(null, null, false, false);
     }
   }
 
-  private Trial plan(String name, Snapshot from, Snapshot next) {
-    Recipe recipe = recipeOf(name);
-    boolean isPlain = !recipe.hasFactoryMethod() && recipe.hasPlainConstructor();
-    boolean hasTwin = hasTwin(name);
-    Object instance = bindIfPossible(name, next, reads.births().getOrDefault(name, from));
-    Object setting = definition(name).getFactoryMethodName() == null ? instance : null;
-    boolean hasOnlyStatics = !definition(name).isSingleton() && !recipe.unbound.names().isEmpty();
-    if (!hasTwin && !(isPlain && instance != null && (isUpdated(name) || hasOnlyStatics))) {
-      return new Trial(setting, null, false, instance != null && !recipe.sharesDefaults);
+  private TrialResult prepareUpdate(String name, Snapshot from, Snapshot next) {
+    CreationAnalysis analysis = analysisOf(name);
+    boolean isPlain = !analysis.hasFactoryMethod() && analysis.hasDefaultConstructor();
+    boolean usesTrialBean = usesTrialBean(name);
+    Object instance = bindIfPossible(name, next, reads.createdWith().getOrDefault(name, from));
+    Object forSettings = definition(name).getFactoryMethodName() == null ? instance : null;
+    boolean hasOnlyStatics =
+        !definition(name).isSingleton() && !analysis.staticDefaults.fields().isEmpty();
+    if (!usesTrialBean && !(isPlain && instance != null && (isUpdatable(name) || hasOnlyStatics))) {
+      return new TrialResult(
+          forSettings, null, false, instance != null && !analysis.sharesDefaults);
     }
-    Texts before = textsOf(name, from);
-    Texts after = textsOf(name, next);
-    List<Property> properties = new ArrayList<>(after.changesSince(before, recipe));
-    // A converter may read another property, and so make another value of the same text.
-    if (instance != null && hasReadElsewhere(name, next.changesSince(from))) {
+    ResolvedValues before = resolvedValuesOf(name, from);
+    ResolvedValues after = resolvedValuesOf(name, next);
+    List<BeanProperty> properties = new ArrayList<>(after.changesSince(before, analysis));
+    // A converter may read another property, and so turn an unchanged text into a new value.
+    if (instance != null && hasReadOutsidePrefix(name, next.changesSince(from))) {
       Object one = bindIfPossible(name, from, from);
       Object again = bindIfPossible(name, from, from);
       after
-          .sameAs(before, recipe)
-          .filter(it -> one != null && it.isAlikeIn(one, again) && !it.isAlikeIn(one, instance))
+          .sameAs(before, analysis)
+          .filter(it -> one != null && it.isEqualIn(one, again) && !it.isEqualIn(one, instance))
           .forEach(properties::add);
     }
-    // A bean that is also a nested property of this one gets its own update.
-    for (String other : isUpdated(name) ? injectedInto(name) : List.<String>of()) {
-      Set<Field> places = Fields.holding(target(name), factory.getSingleton(other)).names();
-      properties.removeIf(property -> places.contains(property.field));
+    // An injected properties bean gets its own update, so this update must not replace it.
+    for (String other : isUpdatable(name) ? injectedInto(name) : List.<String>of()) {
+      Set<Field> holders = FieldValues.holding(target(name), factory.getSingleton(other)).fields();
+      properties.removeIf(property -> holders.contains(property.field));
     }
-    Update update = new Update(target(name), recipe, properties, hasTwin);
-    BiFunction<Snapshot, Set<Field>, Update.State> stateWith =
-        (snapshot, reset) ->
-            keepingStatics(
-                name,
-                () -> {
-                  recipe.unbound.only((field, value) -> reset.contains(field)).writeTo(null);
-                  return update.stateOf(
-                      hasTwin
-                          ? makeTwin(name, snapshot, standIns(name, snapshot))
-                          : bindNow(name, snapshot));
-                });
-    Update.State old = stateWith.apply(from, Set.of());
-    boolean isAsMade = update.leaveOutAltered(old);
-    if (isProcessed(recipe, !isAsMade)) {
-      return new Trial(setting, null, false, instance != null);
+    BeanUpdate update = new BeanUpdate(target(name), analysis, properties, usesTrialBean);
+    BeanUpdate.State old = stateWith(name, update, from, Set.of());
+    boolean isUnmodified = update.excludeModified(old);
+    if (isChangedByPostProcessor(analysis, !isUnmodified)) {
+      return new TrialResult(forSettings, null, false, instance != null);
     }
     boolean isComplete =
-        hasTwin
-            ? update.leaveOutRandom(old, stateWith.apply(from, Set.of()))
-            : !recipe.needsSpring() && properties.stream().allMatch(Property::canBeUpdated);
-    isComplete &= isAsMade;
-    Set<Field> gone = new HashSet<>();
-    for (Property property : properties) {
+        usesTrialBean
+            ? update.excludeRandom(old, stateWith(name, update, from, Set.of()))
+            : !analysis.needsBeanFactory()
+                && properties.stream().allMatch(BeanProperty::canBeUpdated);
+    isComplete &= isUnmodified;
+    Set<Field> removed = new HashSet<>();
+    for (BeanProperty property : properties) {
       Set<String> names = after.namesOf(property);
       if (names.isEmpty()) {
-        // No setter is called for a property that is gone, so its static field would stay.
-        gone.addAll(property.statics());
-      }
-      if (!names.containsAll(before.namesOf(property))) {
-        isComplete &= !recipe.mayKeepEntries(names.isEmpty() ? Set.of() : property.statics());
+        // Spring calls no setter for a removed property, so its static fields need a reset.
+        removed.addAll(property.statics());
+      } else if (!names.containsAll(before.namesOf(property)) && property.fillsStaticMap()) {
+        // The binder only adds to a static map, so the removed entry stays there.
+        isComplete = false;
       }
     }
-    update.setStates(old, stateWith.apply(next, gone));
-    return new Trial(setting, update, isComplete, true);
+    update.setStates(old, stateWith(name, update, next, removed));
+    return new TrialResult(forSettings, update, isComplete, true);
   }
 
-  List<Property> changedProperties(String name, Snapshot before, Snapshot after) {
-    return textsOf(name, after).changesSince(textsOf(name, before), recipeOf(name));
+  /** Returns the state of a new instance. The static fields in `reset` begin at their defaults. */
+  private BeanUpdate.State stateWith(
+      String name, BeanUpdate update, Snapshot snapshot, Set<Field> reset) {
+    FieldValues defaults = analysisOf(name).staticDefaults;
+    return restoringStatics(
+        name,
+        () -> {
+          defaults.filter((field, value) -> reset.contains(field)).writeTo(null);
+          return update.stateOf(
+              usesTrialBean(name)
+                  ? createTrialBean(name, snapshot, substitutes(name, snapshot))
+                  : bindInstance(name, snapshot));
+        });
   }
 
-  /** A @Bean method or an injection may set what the binding needs. Then this returns null. */
-  Object bindIfPossible(String name, Snapshot trial, Snapshot good) {
+  List<BeanProperty> changedProperties(String name, Snapshot before, Snapshot after) {
+    return resolvedValuesOf(name, after)
+        .changesSince(resolvedValuesOf(name, before), analysisOf(name));
+  }
+
+  /** Returns null if even `accepted` does not bind: the binding then needs an injected value. */
+  Object bindIfPossible(String name, Snapshot trial, Snapshot accepted) {
     try {
       return bind(name, trial);
     } catch (Refusal refusal) {
       try {
-        bind(name, good);
+        bind(name, accepted);
       } catch (Refusal failsAlways) {
         return null;
       }
@@ -214,45 +229,47 @@ final class PropertiesBeans {
     }
   }
 
-  private boolean hasReadElsewhere(String name, Set<String> changed) {
-    return !reads.concerningBinding(name, changed).stream()
-        .map(Layer::relaxed)
+  private boolean hasReadOutsidePrefix(String name, Set<String> changed) {
+    return !reads.readByBinding(name, changed).stream()
+        .map(ImportedProperties::relaxed)
         .allMatch(prefixes.get(name)::isAncestorOf);
   }
 
-  /** The other singletons of properties that the bean has got. */
+  /** Returns the other properties beans that Spring has injected into this bean. */
   private List<String> injectedInto(String name) {
     return Stream.of(factory.getDependenciesForBean(name))
         .filter(other -> names().contains(other) && factory.containsSingleton(other))
         .toList();
   }
 
-  /** True if a foreign post processor, which no twin gets, may set the bean's properties. */
-  private boolean isProcessed(Recipe recipe, boolean hasOtherValues) {
+  /** True if a custom post processor may change the bean. New instances would lack that change. */
+  private boolean isChangedByPostProcessor(CreationAnalysis analysis, boolean hasOtherValues) {
     return factory.getBeanPostProcessors().stream()
         .map(Object::getClass)
-        .filter(type -> !Code.isOfSpring(type) && type != Refresher.Creations.class)
-        .anyMatch(type -> hasOtherValues || recipe.isSetBy(type));
+        .filter(type -> !Bytecode.isSpringClass(type) && type != Refresher.CreationListener.class)
+        .anyMatch(type -> hasOtherValues || analysis.isSetBy(type));
   }
 
-  /** Spring Boot reads its own properties only once. A map has no setters. */
-  private boolean isUpdated(String name) {
+  /** Excludes Spring Boot's own beans, which Boot reads only once, and beans without setters. */
+  private boolean isUpdatable(String name) {
     Object bean = target(name);
     return typeOf(name).isInstance(bean)
         && !isImmutable(name)
-        && !recipeOf(name).isOpaque
-        && !Cloud.isNeverRefreshed(factory.getBean(Environment.class), name, typeOf(name))
+        && !analysisOf(name).isOpaque
+        && !SpringCloud.isNeverRefreshed(factory.getBean(Environment.class), name, typeOf(name))
         && !(bean instanceof Map || bean instanceof Collection)
         && !bean.getClass().getName().startsWith("org.springframework.boot.");
   }
 
-  private Texts textsOf(String bean, Snapshot snapshot) {
+  private ResolvedValues resolvedValuesOf(String bean, Snapshot snapshot) {
     Environment environment = factory.getBean(Environment.class);
-    return reads.tryOut(snapshot, null, () -> new Texts(environment, prefixes.get(bean)));
+    return reads.withSnapshot(
+        snapshot, null, () -> new ResolvedValues(environment, prefixes.get(bean)));
   }
 
-  private <T> T keepingStatics(String name, Supplier<T> work) {
-    Fields statics = Fields.of(null, recipeOf(name).unbound.names());
+  /** Restores the static fields after the work, so that a trial leaves no value in these fields. */
+  private <T> T restoringStatics(String name, Supplier<T> work) {
+    FieldValues statics = FieldValues.of(null, analysisOf(name).staticDefaults.fields());
     try {
       return work.get();
     } catch (RuntimeException error) {
@@ -262,52 +279,55 @@ final class PropertiesBeans {
     }
   }
 
-  private Object bindNow(String name, Snapshot snapshot) {
+  private Object bindInstance(String name, Snapshot snapshot) {
     Class<?> type = typeOf(name);
     if (isImmutable(name)) {
-      return reads.tryOut(snapshot, name, () -> ConstructorBound.from(factory, name, type));
+      return reads.withSnapshot(snapshot, name, () -> ConstructorBound.from(factory, name, type));
     }
-    if (recipeOf(name).sharesDefaults && boundTypes.containsKey(name)) {
+    if (analysisOf(name).sharesDefaults && boundTypes.containsKey(name)) {
       return factory.getBean(name);
     }
     return bindWithSetters(name, snapshot);
   }
 
-  /** Only accepted values may get into a shared default, because nothing takes them out. */
+  /** For a class with a static default object, pass only an accepted snapshot: no undo exists. */
   Object bindWithSetters(String name, Snapshot snapshot) {
     Class<?> type = typeOf(name);
-    if (!recipeOf(name).hasPlainConstructor()) {
+    if (!analysisOf(name).hasDefaultConstructor()) {
       return null;
     }
     BeanPostProcessor binder =
         factory.getBean(
             ConfigurationPropertiesBindingPostProcessor.BEAN_NAME, BeanPostProcessor.class);
-    return reads.tryOut(
+    return reads.withSnapshot(
         snapshot,
         name,
         () -> binder.postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name));
   }
 
-  /** For each injected bean that still has other properties, an instance with these. */
-  private Map<Object, Object> standIns(String name, Snapshot snapshot) {
+  /** Maps each injected properties bean that the snapshot changes to an up-to-date instance. */
+  private Map<Object, Object> substitutes(String name, Snapshot snapshot) {
     Map<Object, Object> all = new IdentityHashMap<>();
     for (String other : injectedInto(name)) {
       if (!changedProperties(other, reads.live(), snapshot).isEmpty()) {
-        Object standIn =
-            hasTwin(other)
-                ? keepingStatics(other, () -> makeTwin(other, snapshot, Map.of()))
+        Object substitute =
+            usesTrialBean(other)
+                ? restoringStatics(other, () -> createTrialBean(other, snapshot, Map.of()))
                 : bindIfPossible(other, snapshot, reads.live());
-        Stream.ofNullable(standIn).forEach(one -> all.put(factory.getSingleton(other), one));
+        Stream.ofNullable(substitute).forEach(one -> all.put(factory.getSingleton(other), one));
       }
     }
     return all;
   }
 
-  private boolean hasTwin(String name) {
-    return isUpdated(name) && recipeOf(name).needsSpring() && recipeOf(name).isRepeatable();
+  private boolean usesTrialBean(String name) {
+    return isUpdatable(name)
+        && analysisOf(name).needsBeanFactory()
+        && analysisOf(name).isRepeatable();
   }
 
-  private Object makeTwin(String name, Snapshot snapshot, Map<Object, Object> standIns) {
-    return reads.tryOut(snapshot, name, () -> new Workshop(factory, standIns).make(name));
+  private Object createTrialBean(String name, Snapshot snapshot, Map<Object, Object> substitutes) {
+    return reads.withSnapshot(
+        snapshot, name, () -> new TrialBeanFactory(factory, substitutes).create(name));
   }
 }

@@ -38,18 +38,22 @@ import org.springframework.context.support.AbstractApplicationContext;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.util.ClassUtils;
 
-/** Follows the cluster, gives each view to the {@link Changer}, and reports the outcome. */
+/**
+ * Connects the application to the cluster. This bean watches the imported keys, passes each new
+ * snapshot to the {@link ChangeApplier}, notifies the application's listeners, and reports to the
+ * cluster whether the change was refused or needs a restart.
+ */
 final class Refresher
     implements Datum,
         BeanFactoryPostProcessor,
         ApplicationListener<ApplicationEvent>,
         DisposableBean {
-  /** Tells {@link Reads} and {@link PropertiesBeans} of each bean. */
-  final class Creations implements InstantiationAwareBeanPostProcessor {
+  /** Reports the creation of each bean to {@link ReadTracker} and {@link PropertiesBeans}. */
+  final class CreationListener implements InstantiationAwareBeanPostProcessor {
     @Override
     public Object postProcessBeforeInstantiation(Class<?> type, String name) {
       var factory = context.getBeanFactory();
-      // This is the last moment to choose the cached view: a bean is about to get properties.
+      // A bean is about to get properties, so the start must settle on its snapshot now.
       if (!hasBegun.get()
           && (AnnotationUtils.findAnnotation(type, ConfigurationProperties.class) != null
               || factory.containsSingleton(
@@ -63,30 +67,30 @@ final class Refresher
       return null;
     }
 
-    /** This processor comes before the one that binds. */
+    /** Spring calls this method before it binds the bean's properties. */
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
       var factory = context.getBeanFactory();
       if (factory.containsBeanDefinition(name) && factory.getBeanDefinition(name).isPrototype()) {
-        reads.notePrototype(name);
+        reads.recordPrototype(name);
       }
-      if (changer != null && changer.beans.names().contains(name)) {
-        changer.beans.noteType(name, ClassUtils.getUserClass(bean));
+      if (applier != null && applier.beans.names().contains(name)) {
+        applier.beans.recordType(name, ClassUtils.getUserClass(bean));
         boolean isSingleton = factory.getBeanDefinition(name).isSingleton();
         reads.beginBinding(name, isSingleton, () -> factory.isCurrentlyInCreation(name));
       }
       return bean;
     }
 
-    /** Spring tells of a FactoryBean's product only afterwards, and not when it was begun. */
+    /** Spring announces a FactoryBean's product only afterwards, so all recent reads count. */
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
       var factory = context.getBeanFactory();
       if (factory.containsSingleton(name)
-          && factory.getSingleton(name) instanceof FactoryBean<?> maker
-          && maker != bean
-          && maker.isSingleton()) {
-        reads.noteLateReader(System.currentTimeMillis() - PRODUCT_MS_MAX, List.of());
+          && factory.getSingleton(name) instanceof FactoryBean<?> factoryBean
+          && factoryBean != bean
+          && factoryBean.isSingleton()) {
+        reads.recordFinishedReader(System.currentTimeMillis() - PRODUCT_MS_MAX, List.of());
       }
       return bean;
     }
@@ -94,32 +98,33 @@ final class Refresher
 
   static final Log LOG = LogFactory.getLog(Datum.class);
   private static final long RETRY_MS = 5_000;
+  // The starter assumes that a FactoryBean creates its product within this time.
   private static final long PRODUCT_MS_MAX = 60_000;
-  // A runner may never return.
+  // A start counts as successful after this time, because a runner may never return.
   private static final long RUNNER_SECONDS_MAX = 10;
 
   private final ConfigurableApplicationContext context;
-  // Null if the application imports nothing, as in its own tests.
+  // Null if the application imports nothing from Datum, as in the application's own tests.
   private final Imports imports;
-  private final Reads reads;
-  private final Vitals vitals;
+  private final ReadTracker reads;
+  private final RolloutHealthCheck healthCheck;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final Thread connector = new Thread(this::keepConnecting, "datum-connect");
   private volatile boolean hasReachedRunners;
   private volatile boolean wasReady;
-  private volatile Changer changer;
+  private volatile ChangeApplier applier;
   private volatile Settings settings;
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
   private volatile Binding<Snapshot> binding;
-  // The last snapshot without a trial that was in use.
-  private volatile Snapshot good;
+  // The last live snapshot that had no values of a rollout.
+  private volatile Snapshot accepted;
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
     imports = Imports.attachTo(context.getEnvironment());
-    reads = imports == null ? new Reads() : imports.reads;
-    vitals = new Vitals(context);
+    reads = imports == null ? new ReadTracker() : imports.reads;
+    healthCheck = new RolloutHealthCheck(context);
     connector.setDaemon(true);
   }
 
@@ -135,7 +140,7 @@ final class Refresher
   @Override
   public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
     if (imports != null) {
-      factory.addBeanPostProcessor(new Creations());
+      factory.addBeanPostProcessor(new CreationListener());
       Imports.RUNNING.add(imports);
     }
   }
@@ -145,50 +150,50 @@ final class Refresher
     if (imports == null) {
       return;
     }
-    vitals.note(event);
-    // Spring Cloud's own refresh may take these up, and no rollback would undo that.
-    if (changer != null
+    healthCheck.onEvent(event);
+    // Spring Cloud's own refresh may apply the pending values, and no rollback would undo that.
+    if (applier != null
         && event.getSource() == context
         && event.getClass().getSimpleName().equals("EnvironmentChangeEvent")) {
-      changer.restarts.keepForGood(needsRestart);
+      applier.report.requireRestart(needsRestart);
     }
     if (event instanceof ApplicationReadyEvent ready && ready.getApplicationContext() == context) {
-      // A runner may have said so too early.
+      // A runner may have published the readiness before the start had ended.
       wasReady = false;
     }
-    // This comes after all listeners have got the ApplicationReadyEvent.
+    // Spring publishes the readiness after all listeners have got the ApplicationReadyEvent.
     if (event instanceof AvailabilityChangeEvent<?> change
         && change.getState() == ReadinessState.ACCEPTING_TRAFFIC
         && change.getSource() == context
         && !wasReady) {
       wasReady = true;
-      reads.noteLateReader(0, List.of());
+      reads.recordFinishedReader(0, List.of());
       reads.endStart();
-      endStart();
+      recordSuccessfulStart();
     }
     if (event instanceof ApplicationStartedEvent started
         && started.getApplicationContext() == context) {
       hasReachedRunners = true;
-      // The start may have handed work to other threads.
-      reads.noteLateReader(0, List.of());
+      // Earlier reads of other threads count too, because those threads may work for the start.
+      reads.recordFinishedReader(0, List.of());
       CompletableFuture.delayedExecutor(RUNNER_SECONDS_MAX, TimeUnit.SECONDS)
-          .execute(this::endStart);
+          .execute(this::recordSuccessfulStart);
     }
     if (!(event instanceof ContextRefreshedEvent refreshed)) {
       return;
     }
     if (refreshed.getApplicationContext() != context) {
-      noteChild(refreshed.getApplicationContext());
+      recordChildContext(refreshed.getApplicationContext());
       return;
     }
     begin();
     if (imports.choice().wasRefused(reads.live())) {
-      // A lazy bean may have been the one that refused.
-      Cloud.scopedBeans(context.getBeanFactory()).forEach(context::getBean);
-      changer.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
+      // A lazy bean may have refused these values in the last run, and must get to refuse again.
+      SpringCloud.scopedBeans(context.getBeanFactory()).forEach(context::getBean);
+      applier.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
     }
     try {
-      if (imports.first() == null || !connect()) {
+      if (imports.initialConfig() == null || !connect()) {
         connector.start();
       }
     } catch (InterruptedException error) {
@@ -200,17 +205,17 @@ final class Refresher
   public void destroy() throws InterruptedException {
     Imports.RUNNING.remove(imports);
     if (hasReachedRunners) {
-      endStart();
+      recordSuccessfulStart();
     }
     connector.interrupt();
     connector.join();
     if (config != null) {
       config.close();
     }
-    vitals.noteDisconnect();
+    healthCheck.onDisconnect();
   }
 
-  /** Spring ignores STALE and REFUSED in the health of the application, which still serves. */
+  /** Spring ignores STALE and REFUSED in the overall health, so the application keeps serving. */
   String status() {
     if (imports == null) {
       return "UNKNOWN";
@@ -240,12 +245,12 @@ final class Refresher
     if (hasBegun.getAndSet(true)) {
       return;
     }
-    changer = new Changer(context, reads);
-    settings = changer.start(imports == null ? null : imports.choice());
+    applier = new ChangeApplier(context, reads);
+    settings = applier.start(imports == null ? null : imports.choice());
   }
 
-  /** A servlet, a Feign client or a load balancer may start its own context at its first use. */
-  private void noteChild(ApplicationContext child) {
+  /** Records the reads of a child context, which a Feign client, for example, starts late. */
+  private void recordChildContext(ApplicationContext child) {
     if (child instanceof ConfigurableApplicationContext started) {
       var factory = started.getBeanFactory();
       List<String> given =
@@ -254,23 +259,23 @@ final class Refresher
               .filter(bean -> !factory.containsLocalBean(bean))
               .flatMap(bean -> Stream.of(bean, ScopedProxyUtils.getTargetBeanName(bean)))
               .toList();
-      reads.noteLateReader(child.getStartupDate(), given);
+      reads.recordFinishedReader(child.getStartupDate(), given);
     }
   }
 
-  private void endStart() {
-    imports.choice().noteStart(true);
+  private void recordSuccessfulStart() {
+    imports.choice().recordStart(true);
   }
 
   private boolean connect() throws InterruptedException {
     try {
-      config = imports.open(vitals);
+      config = imports.open(healthCheck);
     } catch (IOException error) {
       LOG.warn(error.getMessage());
       return false;
     }
-    // What the starter itself reads is not part of the start.
-    binding = reads.tryOut(null, null, () -> config.bind(this::read, this::install));
+    // The empty frame keeps the starter's own reads from counting as reads of the start.
+    binding = reads.withSnapshot(null, null, () -> config.bind(this::read, this::install));
     return true;
   }
 
@@ -284,70 +289,75 @@ final class Refresher
     }
   }
 
+  /** Parses a view of the keys. Returns the live snapshot if there is nothing to apply. */
   private Snapshot read(View view) throws IOException {
     Snapshot live = reads.live();
-    if (!live.isTrial()) {
-      good = live;
+    if (!live.isRollout()) {
+      accepted = live;
     }
-    Snapshot next = new Snapshot(imports, view, good.view == null ? imports.cached() : good.view);
-    if (live.isTrial() && !next.isTrial() && next.changesSince(live).isEmpty()) {
-      // The rollout was written.
-      good = next;
+    Snapshot next =
+        new Snapshot(imports, view, accepted.view == null ? imports.cached() : accepted.view);
+    if (live.isRollout() && !next.isRollout() && next.changesSince(live).isEmpty()) {
+      // The cluster has stored the rollout's values, so they are now the accepted values.
+      accepted = next;
       settings = new Settings(view.revision(), settings.instances);
     }
-    // The first snapshot came over another connection. A standby may not have it yet.
+    // A standby may lag behind the snapshot of the start, and must not bring older values back.
     boolean isOlder = view.stale() && view.revision() < live.revision();
     return isOlder || next.changesSince(live).isEmpty() ? live : next;
   }
 
+  /** Applies the snapshot and reports. An exception makes the library report a refusal. */
   private void install(Snapshot next) {
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
-      boolean returns = next.changesSince(good).isEmpty();
-      boolean endsTrial =
-          reads.live().isTrial() && !next.isTrial() && !good.changesSince(reads.live()).isEmpty();
+      boolean isRevert = next.changesSince(accepted).isEmpty();
+      boolean endsRollout =
+          reads.live().isRollout()
+              && !next.isRollout()
+              && !accepted.changesSince(reads.live()).isEmpty();
       try {
-        changer.change(settings, next, returns, shown -> settings = shown);
+        applier.change(settings, next, isRevert, it -> settings = it);
       } catch (Refusal refusal) {
-        // A bean of the trial may refuse only the return, and not what was written meanwhile.
-        if (endsTrial && !returns) {
-          install(good);
+        // A bean that needs the rollout's values must not refuse an unrelated write.
+        if (endsRollout && !isRevert) {
+          install(accepted);
           install(next);
           return;
         }
-        imports.choice().noteVerdict(next, true);
-        throw new IllegalArgumentException(changer.reasonOf(refusal, next));
+        imports.choice().recordVerdict(next, true);
+        throw new IllegalArgumentException(applier.reasonOf(refusal, next));
       }
-      String trial = next.isTrial() ? ", with rollout " + next.view.rollout() : "";
-      LOG.info("The properties are those of revision " + next.revision() + trial);
-      tell(changed, () -> Cloud.announce(context, this, changed));
-      changer.restoreLogGroups();
-      tell(changed, () -> context.publishEvent(settings));
+      String rollout = next.isRollout() ? ", with rollout " + next.view.rollout() : "";
+      LOG.info("The properties are those of revision " + next.revision() + rollout);
+      notifyListeners(changed, () -> SpringCloud.publishChange(context, this, changed));
+      applier.restoreLogGroups();
+      notifyListeners(changed, () -> context.publishEvent(settings));
     }
-    imports.choice().noteVerdict(next, false);
-    changer.restarts.keepForGood(Cloud.overrides(context.getEnvironment()));
-    Set<String> stale = changer.needsRestart();
+    imports.choice().recordVerdict(next, false);
+    applier.report.requireRestart(SpringCloud.overrides(context.getEnvironment()));
+    Set<String> stale = applier.needsRestart();
     if (!stale.isEmpty() && !stale.equals(needsRestart)) {
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }
     needsRestart = stale;
-    // A long report is cut, so the settings of this change come first.
-    Set<String> newest = new HashSet<>(changed.stream().map(Restarts::settingOf).toList());
+    // The library truncates a long report, so the properties of this change come first.
+    Set<String> newest = new HashSet<>(changed.stream().map(RestartReport::withoutIndex).toList());
     config.needsRestart(
         stale.stream().sorted(Comparator.comparing(name -> !newest.contains(name))).toList());
   }
 
-  private void tell(Set<String> changed, Runnable publish) {
+  private void notifyListeners(Set<String> changed, Runnable publish) {
     try {
       publish.run();
     } catch (RuntimeException error) {
       LOG.error("A listener has failed at revision " + settings.revision(), error);
       if (config.view().rollout() != 0) {
-        // Its message may quote a secret.
+        // This fails the rollout. The exception's message is left out: it may quote a secret.
         throw new IllegalArgumentException("a listener has thrown " + error.getClass().getName());
       }
-      // The settings are in use, so this is no refusal. But the later listeners have missed them.
-      changer.restarts.keepForGood(changed);
+      // The change is live and cannot be refused, but the remaining listeners have missed it.
+      applier.report.requireRestart(changed);
     }
   }
 }

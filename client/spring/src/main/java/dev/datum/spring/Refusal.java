@@ -11,7 +11,7 @@ import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.convert.ConversionFailedException;
 import org.springframework.validation.FieldError;
 
-/** Why the application refuses a snapshot. Spring's own texts quote values, and so secrets. */
+/** Says why the application refuses a snapshot, without the secrets that Spring's errors quote. */
 final class Refusal extends RuntimeException {
   private static final long serialVersionUID = 1;
 
@@ -27,13 +27,13 @@ final class Refusal extends RuntimeException {
     this.hasReason = hasReason;
   }
 
-  /** `subject` is what has failed, such as a bean. */
+  /** Wraps the error, unless a refusal has caused it. `subject` names what has failed. */
   static Refusal of(String subject, RuntimeException error) {
     return Objects.requireNonNullElse(
         find(Refusal.class, error), new Refusal(subject, error, false));
   }
 
-  /** `mask` gets each text that comes from other code. */
+  /** Returns the text for the report. `mask` removes secrets from the messages of other code. */
   String reason(UnaryOperator<String> mask) {
     if (hasReason) {
       return getMessage();

@@ -5,11 +5,11 @@ package dev.datum.spring;
 import java.util.Map;
 
 /**
- * The application's @ConfigurationProperties at one revision. They never change. Each new one is
- * also published as an event, which a method with @EventListener can take.
+ * Holds the application's @ConfigurationProperties at one revision, and never changes. The starter
+ * publishes each new Settings as an event, which a method with @EventListener can take.
  */
 public final class Settings {
-  // By the name of the bean. A value may be null.
+  // The key is the bean's name. A value may be null.
   final Map<String, Object> instances;
   private final long revision;
 
@@ -18,12 +18,12 @@ public final class Settings {
     this.instances = instances;
   }
 
-  /** A revision of the store with these settings. 0 if they are not from Datum. */
+  /** Returns a revision of the store that has these settings, or 0 if they are not from Datum. */
   public long revision() {
     return revision;
   }
 
-  /** Returns the instance of this class. Do not change it. */
+  /** Returns the instance of this class. All callers share the instance, so do not change it. */
   public <T> T get(Class<T> type) {
     for (Object instance : instances.values()) {
       if (type.isInstance(instance)) {

@@ -25,9 +25,9 @@ import org.springframework.core.env.Profiles;
 import org.springframework.core.env.PropertySource;
 import org.springframework.util.DigestUtils;
 
-/** The active properties of all locations at one revision. They never change. */
+/** Holds the active properties of all imports at one revision. The properties never change. */
 final class Snapshot {
-  // In Datum, these would have no effect, or stop the next start.
+  // A key must not set these properties: they would have no effect, or fail the next start.
   private static final List<String> ONLY_FOR_APPLICATION =
       List.of(
           "spring.profiles",
@@ -36,21 +36,21 @@ final class Snapshot {
           "spring.profiles.default",
           "spring.config.import");
 
-  // Null until a member has answered.
+  // The view is null in the empty snapshot, which is live until a member has answered.
   final View view;
-  // By the encrypted text. The trial of a change fills it.
-  final Map<Object, Object> plain = new ConcurrentHashMap<>();
-  // By the label of the location.
-  private final Map<String, Layer> layers = new LinkedHashMap<>();
+  // Maps each "{cipher}" value to its plain text. The trial of a change fills this map.
+  final Map<Object, Object> decrypted = new ConcurrentHashMap<>();
+  // The key is the name of the import's property source.
+  private final Map<String, ImportedProperties> byLocation = new LinkedHashMap<>();
 
   Snapshot() {
     view = null;
   }
 
-  /** `earlier` may be null. Only that view shows which files had content. */
+  /** Parses and checks the keys. `earlier`, which may be null, reveals files that became empty. */
   Snapshot(Imports imports, View view, View earlier) throws IOException {
     this.view = view;
-    for (Location location : imports.locations()) {
+    for (ImportLocation location : imports.locations()) {
       var files = location.read(view, imports.profiles());
       location.checkFound(files, view);
       var old = earlierFiles(location, imports, Objects.requireNonNullElse(earlier, view));
@@ -64,51 +64,62 @@ final class Snapshot {
           checkOnlyForApplication(key, document);
           if (isActive(document, imports)) {
             active.add(0, document);
-            noteBadLevels(key, document, badLevels);
+            collectBadLevels(key, document, badLevels);
           }
         }
       }
       if (!badLevels.isEmpty()) {
         throw new IOException(badLevels.values().iterator().next() + " is no log level");
       }
-      layers.put(location.label(), new Layer(active));
+      byLocation.put(location.sourceName(), new ImportedProperties(active));
     }
   }
 
-  Layer layer(String label) {
-    return layers.getOrDefault(label, Layer.EMPTY);
+  ImportedProperties propertiesOf(String sourceName) {
+    return byLocation.getOrDefault(sourceName, ImportedProperties.EMPTY);
   }
 
   long revision() {
     return view == null ? 0 : view.revision();
   }
 
-  boolean isTrial() {
+  /** True if the snapshot has a rollout's values, which this application tries as a canary. */
+  boolean isRollout() {
     return view != null && view.rollout() != 0;
   }
 
-  /** The properties that were added, changed or removed, and the maps that have another order. */
+  /** Returns the added, changed and removed properties, and the maps that have another order. */
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();
     if (before != this) {
-      layers.forEach((label, layer) -> layer.addDifferences(before.layer(label), names));
-      before.layers.forEach((label, layer) -> layer.addDifferences(layer(label), names));
-      layers.forEach((label, layer) -> layer.addReordered(before.layer(label), names));
+      byLocation.forEach(
+          (sourceName, propertiesOf) ->
+              propertiesOf.addDifferences(before.propertiesOf(sourceName), names));
+      before.byLocation.forEach(
+          (sourceName, propertiesOf) ->
+              propertiesOf.addDifferences(propertiesOf(sourceName), names));
+      byLocation.forEach(
+          (sourceName, propertiesOf) ->
+              propertiesOf.addReordered(before.propertiesOf(sourceName), names));
     }
     return names;
   }
 
-  /** The values that the locations have for this name. */
+  /** Returns the property's value in each import that has the property. */
   Stream<String> valuesOf(String name) {
-    return layers.values().stream()
-        .map(layer -> layer.values.get(name))
+    return byLocation.values().stream()
+        .map(propertiesOf -> propertiesOf.values.get(name))
         .filter(Objects::nonNull)
         .map(Object::toString);
   }
 
-  /** Equal for two views with the same active properties, in the same order. */
+  /** Returns a digest that is equal for snapshots with the same properties in the same order. */
   String digest() {
-    String all = layers.values().stream().map(layer -> layer.documents).toList().toString();
+    String all =
+        byLocation.values().stream()
+            .map(propertiesOf -> propertiesOf.documents)
+            .toList()
+            .toString();
     return DigestUtils.md5DigestAsHex(all.getBytes(StandardCharsets.UTF_8));
   }
 
@@ -121,11 +132,11 @@ final class Snapshot {
     }
   }
 
-  /** Spring reads the levels before it has any bean, but none that a later document overrides. */
-  private static void noteBadLevels(
+  /** Collects invalid log levels, which fail a start unless a later document overrides them. */
+  private static void collectBadLevels(
       String key, PropertySource<?> document, Map<ConfigurationPropertyName, String> bad) {
     var names = namesOf(document).filter(name -> name.startsWith("logging.level.")).toList();
-    names.forEach(name -> bad.remove(Layer.relaxed(name)));
+    names.forEach(name -> bad.remove(ImportedProperties.relaxed(name)));
     for (String name : names) {
       String level = String.valueOf(document.getProperty(name));
       try {
@@ -133,7 +144,7 @@ final class Snapshot {
           ApplicationConversionService.getSharedInstance().convert(level, LogLevel.class);
         }
       } catch (ConversionFailedException error) {
-        bad.put(Layer.relaxed(name), key + ": " + name);
+        bad.put(ImportedProperties.relaxed(name), key + ": " + name);
       }
     }
   }
@@ -143,7 +154,7 @@ final class Snapshot {
   }
 
   private static Map<String, List<PropertySource<?>>> earlierFiles(
-      Location location, Imports imports, View view) {
+      ImportLocation location, Imports imports, View view) {
     try {
       return location.read(view, imports.profiles());
     } catch (IOException cachedWithOtherProfiles) {

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+import dev.datum.client.config.Options;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+
+/** The properties "datum.*" say how to reach the cluster. README.md explains each property. */
+record ConnectionProperties(
+    @DefaultValue("127.0.0.1:2379") List<String> endpoints,
+    @DefaultValue("") String username,
+    @DefaultValue("") String password,
+    String tokenFile,
+    String caFile,
+    String certFile,
+    String keyFile,
+    String cacheFile,
+    @DefaultValue Map<String, String> labels,
+    @DefaultValue("5s") Duration timeout,
+    @DefaultValue("30s") Duration openTimeout) {
+
+  Options options(List<String> prefixes) throws IOException {
+    Options options =
+        new Options(endpoints, "")
+            .only(prefixes)
+            .awaitBinding()
+            .login(username, password)
+            .timeout(timeout)
+            .openTimeout(openTimeout);
+    labels.forEach(options::label);
+    if (pathOf(tokenFile) != null) {
+      options.tokenFile(pathOf(tokenFile));
+    }
+    if (pathOf(caFile) != null || pathOf(certFile) != null) {
+      options.tls(pathOf(caFile), pathOf(certFile), pathOf(keyFile));
+    }
+    return pathOf(cacheFile) == null ? options : options.cacheFile(pathOf(cacheFile));
+  }
+
+  /** Leaves out the password, so that no log shows it. */
+  @Override
+  public String toString() {
+    return endpoints.toString();
+  }
+
+  private static Path pathOf(String name) {
+    return name == null || name.isEmpty() ? null : Path.of(name);
+  }
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package dev.datum.spring;
+
+/**
+ * Chooses the snapshot for a start: the cluster's newest, or the one in the cache file. The cached
+ * snapshot wins only if the last run has refused the newest. A failed start alone does not bring
+ * old values back, because a start can fail for any cause.
+ */
+final class StartupChoice {
+  final Snapshot preferred;
+  // The snapshot that was not chosen, or null if both have the same properties.
+  final Snapshot alternative;
+  private final MarkerFile refused;
+  private final MarkerFile failed;
+  private boolean hasFailed;
+
+  StartupChoice(String cacheFile, Snapshot newest, Snapshot saved) {
+    refused = new MarkerFile(cacheFile, ".refused");
+    failed = new MarkerFile(cacheFile, ".failed");
+    boolean differ = !saved.changesSince(newest).isEmpty();
+    // If the cached values have failed a start, a new version may need the refused values.
+    boolean avoidsNewest = differ && wasRefused(newest) && !failed.matches(saved);
+    preferred = avoidsNewest ? saved : newest;
+    alternative = differ ? avoidsNewest ? newest : saved : null;
+  }
+
+  boolean wasRefused(Snapshot snapshot) {
+    return refused.matches(snapshot);
+  }
+
+  void recordVerdict(Snapshot snapshot, boolean isRefused) {
+    // A start never gets a rollout's values, so their refusal needs no marker.
+    if (!snapshot.isRollout() && (isRefused || wasRefused(snapshot))) {
+      refused.set(isRefused ? snapshot : null);
+    }
+  }
+
+  /** Marks the chosen snapshot as failed, or clears the marker unless this run has failed. */
+  synchronized void recordStart(boolean works) {
+    hasFailed |= !works;
+    if (preferred.view != null) {
+      failed.set(hasFailed ? preferred : null);
+    }
+  }
+}
