@@ -26,7 +26,6 @@ record KindsFiles(Map<String, String> common, Map<String, String> profile) {
           .withCommon("static", "static.folder=first")
           .withCommon("feature", FEATURE_ON)
           .withCommon("id", "effects.id=${random.uuid}")
-          .withCommon("pushed", "pushed.text=first")
           .withCommon("store", "store.place=a")
           .withCommon("root", "store.url=http://ann:old@127.0.0.1/");
   // It has a value for each setting.

@@ -147,6 +147,10 @@ final class PropertiesBeans {
     Object forSettings = definition(name).getFactoryMethodName() == null ? instance : null;
     boolean hasOnlyStatics =
         !definition(name).isSingleton() && !analysis.staticDefaults.fields().isEmpty();
+    if (instance == null && resolvedValuesOf(name, from).isEmpty()) {
+      // The binder reads nothing below an empty prefix, so the report would miss a first property.
+      reads.withSnapshot(next, name, () -> reads.read(prefixes.get(name).toString()));
+    }
     if (!usesTrialBean && !(isPlain && instance != null && (isUpdatable(name) || hasOnlyStatics))) {
       return new TrialResult(
           forSettings, null, false, instance != null && !analysis.sharesDefaults);

@@ -59,6 +59,10 @@ final class ResolvedValues {
         .map(first -> new BeanProperty(analysis, first));
   }
 
+  boolean isEmpty() {
+    return values.isEmpty();
+  }
+
   Set<String> namesOf(BeanProperty property) {
     return values.getOrDefault(property.name, Map.of()).keySet();
   }
