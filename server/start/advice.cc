@@ -343,7 +343,7 @@ std::vector<Way> Adviser::Recovering() const {
                    : absl::StrCat("any writes ", after, " that only ", Listing(gone), " had"))};
 }
 
-Way Adviser::Ordering(const Words& members) const {
+Way Adviser::SpreadingRestoreFlags(const Words& members) const {
   const Config& config = facts_.flags;
   const RestoreConfig& restore = config.restore;
   Words flags = {"--restore-id=" + restore.id, "--restore-from=" + restore.from,

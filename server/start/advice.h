@@ -78,7 +78,7 @@ class Adviser {
   std::vector<Way> Recovering() const;
   std::vector<Way> RestoringBackups() const;
   // Restarts `members` with this member's restore flags.
-  Way Ordering(const Words& members) const;
+  Way SpreadingRestoreFlags(const Words& members) const;
   Way Cancelling() const;
   // Sets the data of `members` aside, and adds them to `cluster`. If `cluster` is null, they join
   // the cluster that their flags name.

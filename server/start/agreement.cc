@@ -225,7 +225,7 @@ class Agreement {
         absl::StrCat("the restore cannot begin, because it needs ", Listing(untold),
                      " to run with the same flags",
                      silent.empty() ? "" : ". No answer comes from " + Listing(silent)),
-        {adviser_.Ordering(untold),
+        {adviser_.SpreadingRestoreFlags(untold),
          silent.empty() || !facts_.flags.helm_release.empty()
              ? Way()
              : adviser_.Restoring(absl::StrCat("To leave ", Listing(silent), " out of the list"),

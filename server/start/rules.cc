@@ -76,6 +76,7 @@ std::optional<Decision> DecidePlaceholder(const Facts& facts) {
                             "the writes since the takeover"),
                     BeginningEmpty(facts)});
   }
+  // The placeholder belongs here if member-mark has its number, or if there is data but no mark.
   if (folder.mark == folder.number || (directory.has_files && folder.mark.empty()))
     return std::nullopt;
   return Refusal(

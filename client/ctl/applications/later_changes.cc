@@ -174,7 +174,8 @@ absl::StatusOr<bool> LaterChanges::WasAwaited(const std::string& key, int64_t cr
   ASSIGN_OR_RETURN(const auto last, LastChangesOf(client_, key, "", planned_at, 1));
   if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
   if (accepted >= last.compact_revision()) return false;
-  // A compaction may hide the delete. Assume that the key is new, unless an undo has created it.
+  // A compaction may have dropped this key's delete. The key counts as awaited only if an undo has
+  // created it again, or if that history is gone too and `may_lack_delete` is set.
   ASSIGN_OR_RETURN(const auto later, LastChangesOf(client_, key, "", created_at, 1));
   if (later.changes().empty() || later.compact_revision() >= created_at)
     return may_lack_delete || IsUndoOfCluster(client_, created_at);
@@ -193,7 +194,8 @@ absl::Status LaterChanges::CheckNotReplaced(int64_t written) const {
       if (revision != own[key]) replaced.push_back(key);
       continue;
     }
-    // An earlier run may have written the key, and the cluster may have undone that run.
+    // This command did not write the key. Its change still matters if an application had not
+    // accepted the state that the plan has read.
     const datum::config::Change* const datum = plan_.present().Find(key);
     if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
     ASSIGN_OR_RETURN(const bool was_awaited, WasAwaited(key, revisions.created));

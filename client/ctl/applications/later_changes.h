@@ -20,7 +20,8 @@ namespace client {
 // The error of a command whose write a restore has taken away. Its code is Aborted.
 absl::Status Restored();
 
-// Errors: Restored() if a key shows that another write has got the number `written`.
+// Errors: Restored() if a planned key has the revision `written` but another value. A restored
+// cluster has then used that revision again.
 absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t written);
 
 // One page of the last changes of these keys up to `at`. If the history has none, `changes` is

@@ -183,7 +183,8 @@ void AddConfigRoutes(Listening* listening, std::chrono::seconds token_ttl, HttpR
        {"/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login"}) {
     routes->Add("POST " + path, [token_ttl](const Request& request) { LogIn(request, token_ttl); });
   }
-  // These are constant: HttpRoutes::Open refuses all but liveness while the member cannot serve.
+  // These probes always answer OK. While the member cannot serve, HttpRoutes::Open refuses all but
+  // the liveness probe before they run.
   const auto add_probe = [routes](const std::string& path, const HttpAnswer& answer) {
     routes->Add("GET /nacos" + path, [answer](const Request& request) { request->Answer(answer); });
   };

@@ -26,7 +26,8 @@ size_t HashOf(std::string_view md5) { return std::hash<std::string_view>()(md5);
 }  // namespace
 
 struct Listener::Topic {
-  // These tell one write of the same content from changes that were undone since the last read.
+  // These let Refresh tell a rewrite of the same content, which needs no push, from a change and
+  // its undo, which does.
   struct Versions {
     int64_t created = 0;
     int64_t timestamp = 0;

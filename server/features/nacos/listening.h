@@ -2,8 +2,8 @@
 //
 // listening.h: runs the thread that tells Nacos's listeners of changed configurations.
 //
-// A client first calls the method Listen, which checks its rights and waits until this member has
-// all committed changes. Those are in the thread's queue by then, ahead of the client.
+// Listen() first calls the method Nacos/Listen, which checks rights and waits for all committed
+// changes. So these changes are queued before the job that adds the listener.
 //
 // Threads: any. Callbacks and the functions of a Listener run on the thread, and must not block.
 

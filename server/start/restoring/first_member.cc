@@ -31,7 +31,7 @@ archive::Link HeadOfArchive(archive::ObjectStore* store) {
 
 // True if the restored cluster continues the archive by itself. Standbys then drop their data, so
 // this must not be an empty store, or the data of a site that another site has replaced.
-bool Inherits(const Config& config, const start::RestorePlan& plan, const archive::Link& head) {
+bool ContinuesArchive(const Config& config, const start::RestorePlan& plan, const archive::Link& head) {
   const std::string& from = config.restore.from;
   if (from == "archive" || from == config.archive.url) return true;
   return from != kEmptySource &&
@@ -62,7 +62,7 @@ absl::StatusOr<int64_t> MakeFirstMember(const RestoreContext& context, const Res
                       const std::string& state) -> absl::StatusOr<store::Imported> {
     const archive::Link head = HeadOfArchive(context.archive);
     datum::archive::Lineage lineage;
-    if (Inherits(config, plan, head)) lineage.set_timeline_id(head.timeline_id());
+    if (ContinuesArchive(config, plan, head)) lineage.set_timeline_id(head.timeline_id());
     ASSIGN_OR_RETURN(const auto engine, OpenOfflineEngine(state));
     import.known = plan.known;
     import.known.set_highest_revision(

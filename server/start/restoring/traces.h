@@ -23,9 +23,10 @@ namespace server {
 struct BackupTraces {
   // The paths of this member's backups from any data directory, by their time in Unix seconds.
   std::multimap<int64_t, std::string> backups;
-  // The times and paths by the directory that has written them, and then by their number.
+  // The time and the path of each backup, by the data directory that wrote it, and then by its
+  // number.
   std::map<std::string, std::map<uint64_t, std::pair<int64_t, std::string>>> in_order;
-  // The last backup of each of these directories, and each backup that a link keeps from deletion.
+  // The last backup of each data directory, and each backup named *.keep or *.upgrade.
   std::vector<std::string> last_of_each;
   // The restore of --restore-id was done before.
   bool has_restored = false;

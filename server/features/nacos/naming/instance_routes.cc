@@ -85,8 +85,8 @@ absl::Status TakeBeat(Naming* naming, const Asked& request, const ServiceId& ser
 }
 
 absl::Status ListInstances(Naming* naming, const Asked& request, const ServiceId& id) {
-  // Members have cached the service at different revisions. With the current revision, their
-  // lastRefTime still agrees.
+  // Clients drop a list with a lower lastRefTime. So it is computed from the store's revision,
+  // because the cache's revision differs between members.
   const int64_t revision = naming->parts.state->revision();
   naming->cache.Read(
       request->client(), id, [request, revision](const absl::StatusOr<ServiceRef>& service) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// persistent.h: writes persistent instances, and removes those that no connection holds.
+// persistent.h: registers persistent instances. It also deregisters these, and the ephemeral
+// instances that beat by HTTP.
 
 #pragma once
 

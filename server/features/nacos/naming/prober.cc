@@ -22,7 +22,8 @@ namespace {
 constexpr size_t kProbesPerStep = 200;
 constexpr base::Duration kProbePatience = std::chrono::seconds(1);
 constexpr base::Duration kRoundPause = std::chrono::seconds(2);
-// As in Nacos, health changes after so many results in a row, or at once after a refusal.
+// As in Nacos, health changes after this many contrary results in a row. An instance fails at once
+// on a refused connection, or on an unexpected HTTP status other than 503 and 302.
 constexpr int kResultsForChange = 3;
 constexpr size_t kStreaksMax = 100'000;
 constexpr int kSlashesOfService = 6;
@@ -125,8 +126,8 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
     if (streaks_.size() < kStreaksMax) streaks_[hash] = in_a_row;
     return;
   }
-  const bool is_wider = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
-  if (healthy && is_wider && !HasRoomForHealth(parts_)) return;
+  const bool may_pass_limits = parts_.gate->options().format() >= store::kFormatOfWiderRegistry;
+  if (healthy && may_pass_limits && !HasRoomForHealth(parts_)) return;
   const std::string prefix(InstanceKey::Of(target.key).prefix);
   target.instance.healthy = healthy;
   target.instance.ephemeral = false;
@@ -134,7 +135,7 @@ void Prober::Judge(Target target, ProbeResult result, raft::Term term) {
   // The write is valid only in this term: a leader that was cut off may reach no instance either.
   command.set_in_term(term.value());
   // Neither a policy nor a full quota may keep a dead instance in rotation.
-  command.set_unlimited(is_wider);
+  command.set_unlimited(may_pass_limits);
   // The key must go on counting towards the limits of its user.
   command.mutable_header()->set_username(target.writer);
   if (parts_.gate->options().format() >= store::kFormatOfHistory)

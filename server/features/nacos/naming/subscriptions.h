@@ -2,8 +2,8 @@
 //
 // subscriptions.h: pushes the lists of services to their subscribers.
 //
-// One thread reads and sends each list that a subscriber gets, answers included. So none is older
-// than the one before.
+// One thread sends a subscriber's pushes and the answers to its requests, so it never sends an
+// older list after a newer one.
 //
 // Threads: any. Memory: each subscription is claimed on the account of its client.
 

@@ -14,7 +14,10 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import org.springframework.util.ReflectionUtils;
 
-/** Saves the values of some fields by reflection, and writes these values to an object later. */
+/**
+ * Saves the values of some fields by reflection, and writes them to an object later. This copies a
+ * trial instance's values into the running bean, and restores static fields after a trial.
+ */
 final class FieldValues {
   private final Map<Field, Object> values = new HashMap<>();
   // Copies of static maps and collections, because Spring's binder changes these in place.
@@ -39,7 +42,7 @@ final class FieldValues {
     return saved;
   }
 
-  /** Returns the declared and inherited fields. Of the constants, only containers count. */
+  /** Returns the declared and inherited fields, but no constants except maps and collections. */
   static List<Field> declaredBy(Class<?> type) {
     List<Field> all = new ArrayList<>();
     ReflectionUtils.doWithFields(type, all::add, field -> !isConstant(field) || isContainer(field));
