@@ -13,7 +13,6 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/statusor.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "base/worker.h"

@@ -9,13 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "server/app_options.h"
 #include "server/calls/decoded_memory.h"
-#include "server/config/url.h"
 #include "server/members/listed_members.h"
 
 namespace server {

@@ -3,7 +3,6 @@
 #include "server/replica/command_fields.h"
 
 #include <algorithm>
-#include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"

@@ -3,8 +3,6 @@
 #include "server/start/joining_advice.h"
 
 #include <algorithm>
-#include <optional>
-#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"

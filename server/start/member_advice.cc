@@ -3,11 +3,9 @@
 #include "server/start/member_advice.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "base/log_values.h"
 #include "server/start/advice.h"
 #include "server/start/cards.h"

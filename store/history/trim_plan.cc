@@ -2,7 +2,6 @@
 
 #include "store/history/trim_plan.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>

@@ -10,9 +10,6 @@
 
 #pragma once
 
-#include <string_view>
-
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "store/kv/lease.h"
 #include "store/policy/review.h"

@@ -11,7 +11,6 @@
 #include "base/status.h"
 #include "client/ctl/applications/applications.h"
 #include "client/ctl/connection/busy.h"
-#include "client/ctl/text.h"
 #include "client/request.h"
 #include "store/policy/refusal.h"
 

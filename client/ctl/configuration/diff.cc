@@ -8,11 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "base/utf8.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"

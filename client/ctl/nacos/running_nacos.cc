@@ -2,8 +2,6 @@
 
 #include "client/ctl/nacos/running_nacos.h"
 
-#include <algorithm>
-
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/md5.h"

@@ -27,8 +27,8 @@
 #include "common/when.h"
 #include "nlohmann/json.hpp"
 #include "server/archive/objects/open_store.h"
-#include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/inventory.h"
+#include "server/archive/recovery/restore.h"
 
 namespace client {
 namespace {
@@ -130,9 +130,9 @@ Exit ListWindows(const Arguments& arguments, archive::ObjectStore* store) {
 
 Exit VerifyObjects(const Arguments& arguments, const archive::RecoveryOptions& options) {
   Work work("archive verify", "percent");
-  const auto inventory = archive::VerifyArchive(options.store, options.identities, [&](double done) {
-    return work.Count(static_cast<uint64_t>(100 * done), 100);
-  });
+  const auto inventory = archive::VerifyArchive(
+      options.store, options.identities,
+      [&](double done) { return work.Count(static_cast<uint64_t>(100 * done), 100); });
   work.Finish();
   RETURN_IF_ERROR(inventory.status());
   PrintWindows(*inventory, arguments.format);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <iostream>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"

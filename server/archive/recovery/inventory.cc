@@ -96,15 +96,16 @@ absl::StatusOr<Inventory> ListArchive(ObjectStore* store) {
 }
 
 absl::StatusOr<Inventory> VerifyArchive(ObjectStore* store,
-                                     const std::vector<age::Identity>& identities,
-                                     const base::OnProgress& on_progress, const Pace& pace) {
+                                        const std::vector<age::Identity>& identities,
+                                        const base::OnProgress& on_progress, const Pace& pace) {
   Catalog catalog(store);
   Pin pin(store);
   RETURN_IF_ERROR(catalog.RefreshPinned(&pin));
   ASSIGN_OR_RETURN(Inventory inventory, BeginSurvey(store, catalog));
   if (catalog.backups().empty()) return inventory;
   const uint64_t first_link = catalog.backups().front().first_link();
-  const uint64_t last_link = std::max(inventory.head.number(), catalog.backups().back().last_link());
+  const uint64_t last_link =
+      std::max(inventory.head.number(), catalog.backups().back().last_link());
   // The backups count as one half of the work, and the log as the other.
   double backups_done = 0;
   bool log_has_fault = false;

@@ -43,8 +43,8 @@ using Pace = std::function<absl::Status(uint64_t bytes, bool is_request)>;
 
 // Reads and checks every object. Without identities, encrypted ones are checked by their checksums.
 absl::StatusOr<Inventory> VerifyArchive(ObjectStore* store,
-                                     const std::vector<age::Identity>& identities,
-                                     const base::OnProgress& on_progress,
-                                     const Pace& pace = nullptr);
+                                        const std::vector<age::Identity>& identities,
+                                        const base::OnProgress& on_progress,
+                                        const Pace& pace = nullptr);
 
 }  // namespace server::archive

@@ -10,7 +10,6 @@
 #include "base/calendar.h"
 #include "base/status.h"
 #include "server/archive/layout/catalog.h"
-#include "server/archive/layout/entries.h"
 #include "server/archive/layout/full_backup.h"
 #include "server/archive/layout/timeline.h"
 #include "server/archive/recovery/log_reader.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"

@@ -10,7 +10,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 
 #include "base/batch_queue.h"
 #include "base/named_thread.h"

@@ -3,7 +3,6 @@
 #include "server/features/configuration/retention_service.h"
 
 #include <memory>
-#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -10,12 +10,10 @@
 #include <functional>
 #include <string>
 
-#include "absl/status/statusor.h"
 #include "common/nacos/layout.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/features/nacos/client.h"
 #include "server/features/nacos/config_cache.h"
-#include "server/features/nacos/stored.h"
 
 namespace nacos {
 

@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "server/replica/quota.h"
-#include "server/replica/replica.h"
 
 namespace server::policy {
 

@@ -39,7 +39,6 @@ class Policies {
     policies_.Register(registry);
     proposals_.Register(registry);
   }
-  const ViewReads& reads() const { return reads_; }
   WriteChecks& checks() { return checks_; }
   Expiry& expiry() { return expiry_; }
 

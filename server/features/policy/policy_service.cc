@@ -2,7 +2,6 @@
 
 #include "server/features/policy/policy_service.h"
 
-#include <functional>
 #include <memory>
 #include <utility>
 

@@ -2,7 +2,6 @@
 
 #include "server/features/policy/proposal_reads.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>

@@ -3,11 +3,9 @@
 #include "server/features/policy/scan.h"
 
 #include <algorithm>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/status.h"
 

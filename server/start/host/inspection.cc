@@ -2,7 +2,6 @@
 
 #include "server/start/host/inspection.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <system_error>

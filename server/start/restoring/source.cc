@@ -19,8 +19,8 @@
 #include "glog/logging.h"
 #include "server/archive/layout/sealed.h"
 #include "server/archive/objects/open_store.h"
-#include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/inventory.h"
+#include "server/archive/recovery/restore.h"
 #include "server/backups/offline_state.h"
 #include "server/backups/plain_backup.h"
 #include "server/backups/stopped_member.h"
@@ -259,7 +259,8 @@ absl::StatusOr<RestoreSource> ArchiveSource(const Config& config, const std::str
   };
   return RestoreSource{
       {1},
-      absl::StrCat("the archive ", url, ", which ends at ", archive::MomentText(inventory.head.end()),
+      absl::StrCat("the archive ", url, ", which ends at ",
+                   archive::MomentText(inventory.head.end()),
                    config.restore.to.empty() ? "" : ", but only up to " + config.restore.to),
       restore};
 }

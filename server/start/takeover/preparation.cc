@@ -2,7 +2,6 @@
 
 #include "server/start/takeover/preparation.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>

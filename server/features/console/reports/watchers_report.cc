@@ -2,7 +2,6 @@
 
 #include "server/features/console/reports/watchers_report.h"
 
-#include <memory>
 #include <utility>
 #include <vector>
 

@@ -2,10 +2,8 @@
 
 #include "server/features/nacos/admin/admin.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/md5.h"

@@ -2,7 +2,6 @@
 //
 // Lists, shows and deletes configurations.
 
-#include <algorithm>
 #include <cstring>
 #include <map>
 #include <vector>

@@ -3,13 +3,11 @@
 // The HTTP routes with the lists for operators. These have offline instances too, and the health
 // without the protect threshold.
 
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"

@@ -3,7 +3,6 @@
 // The HTTP routes by which clients register, beat and query. None of them blocks a thread.
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <utility>

@@ -2,7 +2,6 @@
 //
 // The HTTP routes by which operators and mirrors change instances.
 
-#include <algorithm>
 #include <array>
 #include <functional>
 #include <mutex>

@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
-#include "server/archive/recovery/restore.h"
 #include "server/archive/recovery/inventory.h"
+#include "server/archive/recovery/restore.h"
 #include "server/backups/offline_state.h"
 #include "store/format/state_format.h"
 #include "tests/unit/server/archive/archived.h"
