@@ -31,7 +31,8 @@ archive::Link HeadOfArchive(archive::ObjectStore* store) {
 
 // True if the restored cluster continues the archive by itself. Standbys then drop their data, so
 // this must not be an empty store, or the data of a site that another site has replaced.
-bool ContinuesArchive(const Config& config, const start::RestorePlan& plan, const archive::Link& head) {
+bool ContinuesArchive(const Config& config, const start::RestorePlan& plan,
+                      const archive::Link& head) {
   const std::string& from = config.restore.from;
   if (from == "archive" || from == config.archive.url) return true;
   return from != kEmptySource &&
