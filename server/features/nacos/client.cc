@@ -44,8 +44,8 @@ class Client::InnerCall final : public rpc::Call {
 
   std::string_view method() const override { return method_.path; }
   std::optional<std::string_view> Metadata(std::string_view name) const override {
-    if (method_.only_permits && name == kPermitOnlyMetadata) return "1";
-    if (!method_.is_counted && name == kUncountedMetadata) return "1";
+    if (method_.only_permits && name == server::kPermitOnlyMetadata) return "1";
+    if (!method_.is_counted && name == server::kUncountedMetadata) return "1";
     if (name != "token" || token_.empty()) return std::nullopt;
     return token_;
   }
