@@ -105,7 +105,7 @@ absl::Status FaultyMember::Admit(const rpc::Call& call, bool needs_space) {
   ++calls[token];
   if (expired_tokens.contains(token))
     return absl::UnauthenticatedError("etcdserver: invalid auth token");
-  if (requests_per_second != 0 && !call.Metadata(kUncountedMetadata)) {
+  if (requests_per_second != 0 && !call.Metadata(server::kUncountedMetadata)) {
     const base::TimePoint end =
         std::max(requests_used_until_, clock_.now) + milliseconds(1000 / requests_per_second);
     if (end > clock_.now + seconds(1))
