@@ -11,10 +11,10 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "common/violation_text.h"
-#include "server/features/policy/approved_write.h"
 #include "server/replica/errors.h"
 #include "store/format/errors.h"
 #include "store/kv/txn.h"
+#include "store/kv/write_cost.h"
 #include "store/policy/plans.h"
 #include "store/policy/policy_state.h"
 #include "store/policy/review.h"
@@ -30,6 +30,28 @@ using TestPut = absl::FunctionRef<bool(const PutRequest&)>;
 bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
   const auto is_new = [&](const PutRequest& put) { return !put.ignore_value() && test(put); };
   return command.has_put() ? is_new(command.put()) : store::HasPut(command.txn(), is_new);
+}
+
+// The command with the values of the proposal `id`. Nothing if the proposal is not open, or if the
+// approver may not approve it: apply then gives the answer.
+// Errors: those of the view's reads; kNoSpace if the write does not fit into the quota.
+absl::StatusOr<std::optional<InternalRaftRequest>> ApprovedWrite(const store::View& view,
+                                                                 int64_t id,
+                                                                 const store::Access& approver,
+                                                                 const Quota& quota) {
+  const store::ProposalRecord* const record = view.policy->FindProposal(id);
+  if (record == nullptr || record->proposal().state() != store::Proposal::OPEN) return std::nullopt;
+  InternalRaftRequest write;
+  ASSIGN_OR_RETURN(*write.mutable_txn(), store::ReadOutline(*view.reader, id));
+  if (!CheckMayTake(store::ReviewPart::kApprove, write.txn(), *view.policy->policies, approver)
+           .ok())
+    return std::nullopt;
+  // A proposal's values count against the quota already, but their write may add a retained copy.
+  const uint64_t freed = static_cast<uint64_t>(record->plan_bytes()) - write.txn().ByteSizeLong();
+  RETURN_IF_ERROR(store::AddProposedValues(*view.reader, id, write.mutable_txn()));
+  ASSIGN_OR_RETURN(const uint64_t cost, store::WriteCost(write, record->proposal().author(), view));
+  if (cost > freed && !quota.Fits(cost - freed)) return ErrorStatus(WireError::kNoSpace);
+  return write;
 }
 
 }  // namespace
