@@ -12,7 +12,6 @@
 #include "server/features/nacos/admin/admin.h"
 #include "server/features/nacos/config_routes.h"
 #include "server/features/nacos/naming/naming.h"
-#include "server/features/nacos/server_check.h"
 #include "server/replica/errors.h"
 #include "store/format/state_format.h"
 

@@ -3,6 +3,7 @@
 #include "server/features/nacos/grpc_routes.h"
 
 #include "proto/nacos.pb.h"
+#include "server/replica/errors.h"
 
 namespace nacos {
 namespace {
@@ -152,6 +153,24 @@ void GrpcRoutes::Dispatch(const rpc::Call& call, const std::string& bytes, rpc::
   if (is_served) return route->second.second(request);
   if (!parsed.ok()) return request->Fail(kBadJson, std::string(parsed.message()));
   request->Fail(kUnknownType, "RequestHandler Not Found");
+}
+
+void AddServerCheck(const server::Gate* gate, GrpcRoutes* routes) {
+  routes->Add(
+      "ServerCheckRequest", "ServerCheckResponse", [gate](const GrpcRoutes::Request& request) {
+        gate->replica().ReadIndex(
+            gate->Now() + 3 * gate->ElectionTimeout(), [request](raft::ReadOutcome outcome) {
+              if (outcome != raft::ReadOutcome::kReady)
+                return request->Answer(server::ErrorStatus(server::WireError::kNoLeader));
+              JsonObject json;
+              // With false, Java's client sleeps 100 ms at each connect. Its
+              // calls use up their retries in that time, and it then pauses
+              // for up to 500 ms more.
+              json.Text("connectionId", request->client().peer())
+                  .Flag("supportAbilityNegotiation", true);
+              request->Answer(std::move(json));
+            });
+      });
 }
 
 }  // namespace nacos

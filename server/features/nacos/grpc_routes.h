@@ -19,6 +19,7 @@
 #include "server/features/nacos/client.h"
 #include "server/features/nacos/missing_streams.h"
 #include "server/features/nacos/session.h"
+#include "server/replica/gate.h"
 
 namespace nacos {
 
@@ -98,5 +99,13 @@ class GrpcRoutes {
 
 // Adds the calls for configurations. `listening` must outlive the routes.
 void AddConfigMessages(Listening* listening, GrpcRoutes* routes);
+
+// Adds the first call on a connection, by which a client decides whether to use it. `gate` must
+// outlive the routes.
+//
+// The call succeeds only if a quorum answers. Java's clients 2.3 and 2.4 use their lists of
+// instances while they find no server. Once they have a new connection, they fail until they have
+// subscribed on it.
+void AddServerCheck(const server::Gate* gate, GrpcRoutes* routes);
 
 }  // namespace nacos

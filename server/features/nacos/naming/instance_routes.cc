@@ -15,7 +15,7 @@
 #include "server/features/nacos/naming/beats.h"
 #include "server/features/nacos/naming/naming.h"
 #include "server/features/nacos/naming/parameters.h"
-#include "server/features/nacos/naming/persistent.h"
+#include "server/features/nacos/naming/writes.h"
 
 namespace nacos {
 namespace {

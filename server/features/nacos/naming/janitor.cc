@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -12,10 +13,10 @@
 #include "base/status.h"
 #include "common/nacos/instance.h"
 #include "common/nacos/layout.h"
+#include "common/nacos/service.h"
 #include "glog/logging.h"
 #include "server/features/nacos/configs.h"
 #include "server/features/nacos/listener_index.h"
-#include "store/kv/view.h"
 #include "store/policy/policy_state.h"
 #include "store/retention/rules.h"
 
@@ -28,6 +29,33 @@ constexpr base::Duration kSweepPause = std::chrono::seconds(15);
 constexpr base::Duration kOverlayLife = std::chrono::seconds(60);
 constexpr int kRestPerCensus = 50;
 constexpr size_t kOrphansMax = 2000;
+
+// Reads all services. Errors: those of the view.
+absl::StatusOr<Census> TakeCensus(const store::View& view) {
+  Census census;
+  std::string prefix;
+  std::optional<ServiceBuilder> builder;
+  const auto count = [&] {
+    if (!builder) return;
+    const Service service = builder->Finish();
+    census.services += service.exists() ? 1 : 0;
+    for (const Host* const host : service.Select({}))
+      ++(!host->enabled ? census.offline : host->healthy ? census.healthy : census.unhealthy);
+  };
+  const auto add = [&](std::string_view key, const store::Datum& datum) {
+    if (InstanceKey::Of(key).prefix != prefix) {
+      count();
+      prefix = InstanceKey::Of(key).prefix;
+      builder.emplace(ServiceId(), view.numbers.revision, nullptr);
+    }
+    builder->Add(key, datum.value, datum.mod_revision.main, datum.lease != 0);
+    return true;
+  };
+  RETURN_IF_ERROR(
+      view.keys().Scan({kServicePrefix, store::EndOfPrefix(kServicePrefix)}, store::kNewest, add));
+  count();
+  return census;
+}
 
 }  // namespace
 
@@ -77,7 +105,7 @@ absl::Status Janitor::CountIfDue(const store::View& view) {
   if (began < count_at_ || !has_changes_.exchange(false)) return absl::OkStatus();
   // A change may have come since the view was taken.
   if (parts_.state->revision() != view.numbers.revision) has_changes_ = true;
-  ASSIGN_OR_RETURN(const Census census, Census::Of(view));
+  ASSIGN_OR_RETURN(const Census census, TakeCensus(view));
   count_at_ = began + kRestPerCensus * (parts_.gate->Now() - began);
   const store::RuleState* const rule = store::RuleOf(*view.retention, kServicePrefix);
   LOG_IF(WARNING, census.services > 0 && rule != nullptr &&

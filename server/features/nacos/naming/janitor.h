@@ -18,11 +18,20 @@
 
 #include "absl/status/status.h"
 #include "base/worker.h"
-#include "server/features/nacos/naming/census.h"
 #include "server/features/nacos/naming/grace.h"
 #include "server/features/nacos/naming/writes.h"
+#include "store/kv/view.h"
 
 namespace nacos {
+
+// The numbers of services and instances, as the lists for operators show them.
+struct Census {
+  int64_t services = 0;
+  // Each instance is in one of these.
+  int64_t healthy = 0;
+  int64_t unhealthy = 0;
+  int64_t offline = 0;
+};
 
 class Janitor {
  public:

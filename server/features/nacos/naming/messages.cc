@@ -14,7 +14,6 @@
 #include "absl/status/statusor.h"
 #include "base/status.h"
 #include "server/features/nacos/naming/naming.h"
-#include "server/features/nacos/naming/persistent.h"
 #include "server/features/nacos/naming/service_list.h"
 #include "server/features/nacos/naming/writes.h"
 #include "server/replica/errors.h"

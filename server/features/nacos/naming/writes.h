@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/nacos/instance.h"
 #include "proto/etcd/raft_internal.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/lease_clock.h"
@@ -85,5 +86,11 @@ inline constexpr size_t kBatchMax = 1000;
 
 // Nests many operations, so that twice kBatchMax pass the default of --max-txn-ops.
 etcdserverpb::TxnRequest TxnOf(std::vector<etcdserverpb::RequestOp> operations);
+
+void RegisterPersistent(const Client& client, const ServiceId& service, const Instance& instance,
+                        const StatusDone& done);
+// For persistent instances, and for the ephemeral ones that beat by HTTP.
+void Deregister(const Client& client, const ServiceId& service,
+                const std::vector<Instance>& instances, const StatusDone& done);
 
 }  // namespace nacos
