@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -24,7 +25,6 @@
 #include "base/time.h"
 #include "proto/applications.pb.h"
 #include "rpc/handler.h"
-#include "server/features/applications/last_change.h"
 #include "store/auth/auth_view.h"
 #include "store/engine/engine.h"
 #include "store/policy/policy_state.h"
@@ -43,6 +43,14 @@ void HideRestartNames(datum::applications::ReportRequest* report);
 // values gets no texts, and only the prefixes that concern the request.
 void HideUnreadable(const datum::applications::ListRequest& request, const store::Access& access,
                     datum::applications::Application* application);
+
+struct LastChange {
+  int64_t revision = 0;
+  // The revision of the state at the last update.
+  int64_t seen_at = 0;
+  // The number of keys. A drop reveals a delete that a snapshot has skipped and a compaction hides.
+  int64_t keys = 0;
+};
 
 class ApplicationTable {
  public:
