@@ -7,14 +7,14 @@
 #include <memory>
 
 #include "server/features/links.h"
-#include "server/features/nacos/frontend.h"
+#include "server/features/nacos/naming/naming.h"
 #include "server/parts/feature.h"
 
 namespace server {
 
 std::unique_ptr<Feature> MakeNacosFeature(const FeatureHost& host, FeatureLinks* links);
 
-// Without `frontend`, the metrics have no values.
-void WriteNacosMetrics(const nacos::Frontend* frontend, MetricsPage* page);
+// Without `naming`, the metrics have no values.
+void WriteNacosMetrics(const nacos::Naming* naming, MetricsPage* page);
 
 }  // namespace server
