@@ -5,7 +5,6 @@
 #include <array>
 
 #include "base/worker.h"
-#include "server/disk/space_watch.h"
 #include "server/features/console/assets.h"
 #include "server/features/console/browse_service.h"
 #include "server/features/console/page.h"
@@ -13,46 +12,9 @@
 #include "server/features/console/reports/health_report.h"
 #include "server/features/console/reports/load_history.h"
 #include "server/features/console/reports/watchers_report.h"
-#include "server/metrics/process_metrics.h"
 
 namespace server {
 namespace {
-
-constexpr size_t kPrefixesMax = 10;
-
-ClusterReport::Sources ClusterSourcesOf(const LocalMember* member) {
-  return {.node =
-              [member] {
-                raft::NodeDetails details = member->node.details();
-                if (member->config.IsStandby()) details.status = member->replica.status();
-                return details;
-              },
-          .disk_free_bytes =
-              [member] {
-                const std::string& path = member->storage->directory->path();
-                return ReadDiskSpace(path).value_or(DiskSpace()).free_bytes;
-              },
-          .memory_bytes = ResidentBytes,
-          .memory_bytes_max = member->config.memory_bytes,
-          .quota_bytes = member->quota.bytes_max(),
-          .election_timeout = member->config.election_timeout,
-          .heartbeat_interval = member->config.heartbeat_interval};
-}
-
-HealthReport::Sources HealthSourcesOf(const LocalMember* member, const Services* services,
-                                      const LoadHistory* load) {
-  return {.load = load,
-          .backups = services->scheduled_backups(),
-          .certificates = [member] { return member->tls.Expiries(member->config); },
-          .prefixes =
-              [member] {
-                const store::KvMachine& machine = *member->storage->machine;
-                return machine.lost() ? std::vector<store::PrefixSize>()
-                                      : machine.LargestPrefixes(kPrefixesMax);
-              },
-          .lease_count = [member] { return member->leases.count(); },
-          .quota_bytes = member->quota.bytes_max()};
-}
 
 class ConsoleFeature final : public Feature {
  public:
@@ -62,8 +24,9 @@ class ConsoleFeature final : public Feature {
         browse_(&calls->gate, &member->state, &calls->answer_memory, services->large_reads()),
         load_(&member->metrics.calls().reads(), &member->metrics.calls().writes(),
               member->clock.Now()),
-        cluster_(member->SurveyParts(), ClusterSourcesOf(member), &calls->registry),
-        health_(member->SurveyParts(), HealthSourcesOf(member, services, &load_), &calls->registry),
+        cluster_(member->SurveyParts(), member, &calls->registry),
+        health_(member->SurveyParts(), member, &load_, services->scheduled_backups(),
+                &calls->registry),
         watchers_(member->SurveyParts(), &calls->gate, &member->watch_hub, links.list_listeners,
                   &calls->registry) {
     browse_.Register(&calls->registry);

@@ -7,8 +7,11 @@
 
 #include "base/version.h"
 #include "glog/logging.h"
+#include "raft/node/node.h"
 #include "rpc/typed.h"
+#include "server/disk/space_watch.h"
 #include "server/members/survey.h"
+#include "server/metrics/process_metrics.h"
 
 namespace server {
 namespace {
@@ -60,9 +63,10 @@ void AddNode(const raft::NodeDetails& node, base::TimePoint now, console::Member
 
 }  // namespace
 
-ClusterReport::ClusterReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry)
+ClusterReport::ClusterReport(const Survey::Parts& parts, const LocalMember* member,
+                             MethodRegistry* registry)
     : parts_(parts),
-      sources_(std::move(sources)),
+      member_(member),
       started_at_(parts.clock->Now()),
       survey_(parts, "cluster report", "/datum.Peer/ClusterReport",
               [this](const std::string&, const rpc::UnaryDone& done) {
@@ -78,18 +82,21 @@ ClusterReport::ClusterReport(const Survey::Parts& parts, Sources sources, Method
 }
 
 console::MemberReport ClusterReport::OwnReport() const {
+  const Config& config = member_->config;
+  const DiskSpace disk = ReadDiskSpace(member_->storage->directory->path()).value_or(DiskSpace());
   console::MemberReport report;
   report.set_revision(parts_.state->revision());
   report.set_size_bytes(parts_.state->size_bytes());
-  report.set_quota_bytes(static_cast<int64_t>(sources_.quota_bytes));
-  report.set_disk_free_bytes(static_cast<int64_t>(sources_.disk_free_bytes()));
-  report.set_memory_bytes(static_cast<int64_t>(sources_.memory_bytes()));
-  report.set_memory_bytes_max(static_cast<int64_t>(sources_.memory_bytes_max));
+  report.set_quota_bytes(static_cast<int64_t>(member_->quota.bytes_max()));
+  report.set_disk_free_bytes(static_cast<int64_t>(disk.free_bytes));
+  report.set_memory_bytes(static_cast<int64_t>(ResidentBytes()));
+  report.set_memory_bytes_max(static_cast<int64_t>(config.memory_bytes));
   report.set_version(base::kDatumVersion);
-  report.set_leader_due_ms_max(WholeMs(2 * sources_.election_timeout));
-  report.set_heartbeat_due_ms_max(WholeMs(sources_.heartbeat_interval));
+  report.set_leader_due_ms_max(WholeMs(2 * config.election_timeout));
+  report.set_heartbeat_due_ms_max(WholeMs(config.heartbeat_interval));
   // The clock is read last, so that no event is in the future.
-  const raft::NodeDetails node = sources_.node();
+  raft::NodeDetails node = member_->node.details();
+  if (config.IsStandby()) node.status = member_->replica.status();
   const base::TimePoint now = parts_.clock->Now();
   AddNode(node, now, &report);
   report.set_uptime_ms(WholeMs(now - started_at_));

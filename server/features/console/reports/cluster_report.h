@@ -6,17 +6,15 @@
 
 #pragma once
 
-#include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
 #include "base/time.h"
 #include "proto/console.pb.h"
-#include "raft/node/node.h"
 #include "rpc/handler.h"
 #include "server/members/survey.h"
 #include "server/methods/method_registry.h"
+#include "server/parts/local_member.h"
 
 namespace server {
 
@@ -30,19 +28,8 @@ inline constexpr Method kClusterMethod = {
 
 class ClusterReport {
  public:
-  // The functions run on the survey's thread.
-  struct Sources {
-    std::function<raft::NodeDetails()> node;
-    std::function<uint64_t()> disk_free_bytes;
-    std::function<uint64_t()> memory_bytes;
-    uint64_t memory_bytes_max = 0;
-    uint64_t quota_bytes = 0;
-    base::Duration election_timeout{};
-    base::Duration heartbeat_interval{};
-  };
-
-  // Adds the method to `registry`.
-  ClusterReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry);
+  // Adds the method to `registry`. `member` must outlive this object.
+  ClusterReport(const Survey::Parts& parts, const LocalMember* member, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 
@@ -51,7 +38,7 @@ class ClusterReport {
   std::string Combine(const std::vector<Survey::Reply>& replies) const;
 
   const Survey::Parts parts_;
-  const Sources sources_;
+  const LocalMember* const member_;
   const base::TimePoint started_at_;
   Survey survey_;
 };

@@ -9,14 +9,17 @@
 
 #include "base/status.h"
 #include "rpc/typed.h"
+#include "server/tls/tls_contexts.h"
 #include "store/engine/engine.h"
 #include "store/format/keys.h"
+#include "store/kv_machine.h"
 
 namespace server {
 namespace {
 
 namespace console = datum::console;
 
+constexpr size_t kPrefixesMax = 10;
 constexpr int kLeasesMax = 20;
 constexpr int64_t kMsPerSecond = 1000;
 
@@ -59,9 +62,13 @@ absl::Status AddPrefixes(const store::KeySpace& keys, std::vector<store::PrefixS
 
 }  // namespace
 
-HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry)
+HealthReport::HealthReport(const Survey::Parts& parts, const LocalMember* member,
+                           const LoadHistory* load, const ScheduledBackups* backups,
+                           MethodRegistry* registry)
     : parts_(parts),
-      sources_(std::move(sources)),
+      member_(member),
+      load_(load),
+      backups_(backups),
       survey_(parts, "health report", "/datum.Peer/HealthReport",
               [this](const std::string&, const rpc::UnaryDone& done) {
                 rpc::Reply(done, absl::OkStatus(), OwnHealth());
@@ -77,19 +84,19 @@ HealthReport::HealthReport(const Survey::Parts& parts, Sources sources, MethodRe
 console::MemberHealth HealthReport::OwnHealth() const {
   console::MemberHealth health;
   health.set_size_bytes(parts_.state->size_bytes());
-  health.set_quota_bytes(static_cast<int64_t>(sources_.quota_bytes));
-  if (sources_.backups != nullptr) {
+  health.set_quota_bytes(static_cast<int64_t>(member_->quota.bytes_max()));
+  if (backups_ != nullptr) {
     console::Backups* const backups = health.mutable_backups();
-    backups->set_interval_ms(WholeMs(sources_.backups->interval()));
-    backups->set_last_success_at_ms(sources_.backups->last_success() * kMsPerSecond);
-    backups->set_failures(static_cast<int64_t>(sources_.backups->failures()));
+    backups->set_interval_ms(WholeMs(backups_->interval()));
+    backups->set_last_success_at_ms(backups_->last_success() * kMsPerSecond);
+    backups->set_failures(static_cast<int64_t>(backups_->failures()));
   }
-  for (const TlsContexts::Expiry& expiry : sources_.certificates()) {
+  for (const TlsContexts::Expiry& expiry : member_->tls.Expiries(member_->config)) {
     console::Certificate* const certificate = health.add_certificates();
     certificate->set_flag(expiry.flag);
     certificate->set_expires_at_ms(expiry.unix_seconds * kMsPerSecond);
   }
-  const std::vector<LoadSample> samples = sources_.load->samples();
+  const std::vector<LoadSample> samples = load_->samples();
   const base::TimePoint now = parts_.clock->Now();
   for (const LoadSample& sample : samples) {
     console::LoadSample* const wire = health.add_samples();
@@ -122,8 +129,10 @@ void HealthReport::AddState(console::HealthResponse* response) const {
     alarm->set_member_id(raised.memberid());
     alarm->set_type(etcdserverpb::AlarmType_Name(raised.alarm()));
   }
-  const std::vector<store::PrefixSize> prefixes = sources_.prefixes();
-  response->set_lease_count(static_cast<int64_t>(sources_.lease_count()));
+  const store::KvMachine& machine = *member_->storage->machine;
+  std::vector<store::PrefixSize> prefixes;
+  if (!machine.lost()) prefixes = machine.LargestPrefixes(kPrefixesMax);
+  response->set_lease_count(static_cast<int64_t>(member_->leases.count()));
   const absl::Status read =
       parts_.state->WithView([&](const std::shared_ptr<const store::View>& view) {
         RETURN_IF_ERROR(AddPrefixes(view->keys().WithoutValues(), prefixes, response));

@@ -7,9 +7,6 @@
 
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -19,8 +16,7 @@
 #include "server/features/console/reports/load_history.h"
 #include "server/members/survey.h"
 #include "server/methods/method_registry.h"
-#include "server/tls/tls_contexts.h"
-#include "store/kv_machine.h"
+#include "server/parts/local_member.h"
 
 namespace server {
 
@@ -34,19 +30,10 @@ inline constexpr Method kHealthMethod = {
 
 class HealthReport {
  public:
-  // The pointers must outlive this object. The functions run on the survey's thread.
-  struct Sources {
-    const LoadHistory* load = nullptr;
-    // Null without --backup-dir.
-    const ScheduledBackups* backups = nullptr;
-    std::function<std::vector<TlsContexts::Expiry>()> certificates;
-    std::function<std::vector<store::PrefixSize>()> prefixes;
-    std::function<size_t()> lease_count;
-    uint64_t quota_bytes = 0;
-  };
-
-  // Adds the method to `registry`.
-  HealthReport(const Survey::Parts& parts, Sources sources, MethodRegistry* registry);
+  // Adds the method to `registry`. The pointers must outlive this object. `backups` is null without
+  // --backup-dir.
+  HealthReport(const Survey::Parts& parts, const LocalMember* member, const LoadHistory* load,
+               const ScheduledBackups* backups, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
 
@@ -56,7 +43,9 @@ class HealthReport {
   void AddState(datum::console::HealthResponse* response) const;
 
   const Survey::Parts parts_;
-  const Sources sources_;
+  const LocalMember* const member_;
+  const LoadHistory* const load_;
+  const ScheduledBackups* const backups_;
   Survey survey_;
 };
 
