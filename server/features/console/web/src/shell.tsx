@@ -59,17 +59,9 @@ function LogOutButton(): ReactNode {
   if (useDrafts().size === 0) return <Button {...button} onClick={logOut} />;
   return (
     <Opens button={button}>
-      {(close) => (
-        <FormDialog
-          danger
-          title={t("Log out")}
-          verb={t("Log out")}
-          onSubmit={logOut}
-          onClose={close}
-        >
-          <p>{t("Your unsaved edits will be lost.")}</p>
-        </FormDialog>
-      )}
+      <FormDialog danger title={t("Log out")} verb={t("Log out")} onSubmit={logOut}>
+        <p>{t("Your unsaved edits will be lost.")}</p>
+      </FormDialog>
     </Opens>
   );
 }

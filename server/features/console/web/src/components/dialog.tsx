@@ -5,25 +5,30 @@
 import * as Radix from "@radix-ui/react-dialog";
 import { useMutation } from "@tanstack/react-query";
 import { Trash2, X } from "lucide-react";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, createContext, useContext, useState } from "react";
 import { offersEditing, useSession } from "../api/session";
 import { t } from "../language/translate";
 import { Button } from "./basics";
 import { ClusterLabel } from "./cluster_label";
 import { Failure } from "./failure";
 
+/** Closes the dialog of the nearest Opens. */
+const CloseOpened = createContext<() => void>(() => undefined);
+
 export interface DialogProps {
   title: string;
   wide?: boolean;
-  onClose: () => void;
+  /** A dialog inside Opens needs none. */
+  onClose?: () => void;
   children?: ReactNode;
 }
 
 export function Dialog({ title, wide, onClose, children }: DialogProps): ReactNode {
+  const closeOpened = useContext(CloseOpened);
   // Radix gives the focus back only to a trigger of its own.
   const [opener] = useState(document.activeElement);
   return (
-    <Radix.Root open onOpenChange={onClose}>
+    <Radix.Root open onOpenChange={onClose ?? closeOpened}>
       <Radix.Portal>
         <Radix.Overlay className="overlay" />
         <Radix.Content
@@ -68,9 +73,11 @@ export interface FormDialogProps extends DialogProps {
 
 export function FormDialog(props: FormDialogProps): ReactNode {
   const { verb, danger, disabled, objection, onSubmit, remedy, children, ...dialog } = props;
+  const closeOpened = useContext(CloseOpened);
+  const close = dialog.onClose ?? closeOpened;
   const { mutate, error, isPending, reset } = useMutation({
     mutationFn: async (fields: Fields) => onSubmit(fields),
-    onSuccess: dialog.onClose,
+    onSuccess: close,
     // The cache would keep passwords.
     gcTime: 0,
   });
@@ -87,7 +94,7 @@ export function FormDialog(props: FormDialogProps): ReactNode {
         <Failure error={error} action={error && remedy?.(error, reset)} />
         <footer>
           <ClusterLabel />
-          <Button onClick={dialog.onClose}>{t("Cancel")}</Button>
+          <Button onClick={close}>{t("Cancel")}</Button>
           <Button
             type="submit"
             kind={danger ? "danger" : "primary"}
@@ -108,13 +115,15 @@ export function Opens(props: {
   button: Opener;
   /** Leaves out the button. An open dialog stays, because it may have a refusal to show. */
   withdrawn?: boolean;
-  children: (close: () => void) => ReactNode;
+  children: ReactNode;
 }): ReactNode {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
       {!props.withdrawn && <Button {...props.button} onClick={() => setOpen(true)} />}
-      {isOpen && props.children(() => setOpen(false))}
+      <CloseOpened.Provider value={() => setOpen(false)}>
+        {isOpen && props.children}
+      </CloseOpened.Provider>
     </>
   );
 }
@@ -128,7 +137,11 @@ type ChangeFormProps = Omit<FormDialogProps, "onClose"> & { button: Opener };
 
 /** The same for a form that has no state of its own. */
 export function ChangeForm({ button, ...form }: ChangeFormProps): ReactNode {
-  return <Change button={button}>{(close) => <FormDialog {...form} onClose={close} />}</Change>;
+  return (
+    <Change button={button}>
+      <FormDialog {...form} />
+    </Change>
+  );
 }
 
 /** A button that removes something, after it has said what follows from that. */

@@ -84,7 +84,7 @@ export function PlanDialog(props: {
   makePlan: (withoutLease: boolean) => Promise<Plan>;
   /** Other choices that makePlan depends on. */
   choices?: unknown;
-  onClose: () => void;
+  onClose?: () => void;
   children?: ReactNode;
 }): ReactNode {
   const [withoutLease, setWithoutLease] = useState(false);

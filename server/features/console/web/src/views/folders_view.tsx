@@ -69,19 +69,16 @@ function Job(props: {
   };
   return (
     <Change button={{ icon, children: verb }}>
-      {(close) => (
-        <PlanDialog
-          key={title}
-          title={title}
-          verb={verb}
-          message={title}
-          makePlan={makePlan}
-          choices={props.choices}
-          onClose={close}
-        >
-          {props.children}
-        </PlanDialog>
-      )}
+      <PlanDialog
+        key={title}
+        title={title}
+        verb={verb}
+        message={title}
+        makePlan={makePlan}
+        choices={props.choices}
+      >
+        {props.children}
+      </PlanDialog>
     </Change>
   );
 }
@@ -111,11 +108,9 @@ export function FoldersView(): ReactNode {
       />
       <div className="row">
         <Opens button={{ icon: GitCompareArrows, children: t("Compare") }}>
-          {(close) => (
-            <Dialog wide title={t("Compare {prefix} with {other}", names)} onClose={close}>
-              <Differences left={prefix} right={other} />
-            </Dialog>
-          )}
+          <Dialog wide title={t("Compare {prefix} with {other}", names)}>
+            <Differences left={prefix} right={other} />
+          </Dialog>
         </Opens>
         <Job
           icon={Copy}

@@ -238,14 +238,14 @@ function ExportPreview({ snapshot, prefix }: { snapshot: Snapshot; prefix: Bytes
   );
 }
 
-function ExportDialog({ prefix, onClose }: { prefix: Bytes; onClose: () => void }): ReactNode {
+function ExportDialog({ prefix }: { prefix: Bytes }): ReactNode {
   const query = useQuery({
     ...FIXED,
     queryKey: ["export", prefix],
     queryFn: () => readKeys(withPrefix(prefix)),
   });
   return (
-    <Dialog title={t("Export")} onClose={onClose}>
+    <Dialog title={t("Export")}>
       <Loaded query={query}>
         {(snapshot) => <ExportPreview snapshot={snapshot} prefix={prefix} />}
       </Loaded>
@@ -274,7 +274,7 @@ export default function TransferView(): ReactNode {
           )}
           <div className="row">
             <Opens button={{ icon: Download, disabled, children: t("Preview the export") }}>
-              {(close) => <ExportDialog prefix={prefix} onClose={close} />}
+              <ExportDialog prefix={prefix} />
             </Opens>
           </div>
         </Card>

@@ -27,28 +27,25 @@ function RollbackToMoment({ range }: { range: KeyRange }): ReactNode {
   return (
     <>
       <Opens button={{ icon: Undo2, children: t("Roll back to a moment") }}>
-        {(close) => (
-          <FormDialog
-            title={t("Roll back to a moment")}
-            verb={t("Preview")}
-            onSubmit={(fields) => setMoment(momentOf(fields))}
-            onClose={close}
-          >
-            <Field
-              label={t("Time")}
-              name="time"
-              type="datetime-local"
-              step={1}
-              hint={Intl.DateTimeFormat().resolvedOptions().timeZone}
-            />
-            <Field
-              label={t("or revision")}
-              name="revision"
-              inputMode="numeric"
-              pattern="[1-9][0-9]{0,18}"
-            />
-          </FormDialog>
-        )}
+        <FormDialog
+          title={t("Roll back to a moment")}
+          verb={t("Preview")}
+          onSubmit={(fields) => setMoment(momentOf(fields))}
+        >
+          <Field
+            label={t("Time")}
+            name="time"
+            type="datetime-local"
+            step={1}
+            hint={Intl.DateTimeFormat().resolvedOptions().timeZone}
+          />
+          <Field
+            label={t("or revision")}
+            name="revision"
+            inputMode="numeric"
+            pattern="[1-9][0-9]{0,18}"
+          />
+        </FormDialog>
       </Opens>
       {moment && <Rollback range={range} to={moment} onClose={() => setMoment(undefined)} />}
     </>

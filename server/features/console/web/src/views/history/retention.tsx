@@ -19,12 +19,7 @@ import { shownRange, withPrefix } from "../../data/range";
 import { count, duration, size } from "../../language/format";
 import { t } from "../../language/translate";
 
-function RuleDialog(props: {
-  rule: RetentionRule;
-  isNew?: boolean;
-  onClose: () => void;
-}): ReactNode {
-  const { rule } = props;
+function RuleDialog({ rule, isNew }: { rule: RetentionRule; isNew?: boolean }): ReactNode {
   const save = (fields: Fields): Promise<void> =>
     setRetention({
       prefix: typedKey(fields("prefix"), rule.prefix),
@@ -37,18 +32,13 @@ function RuleDialog(props: {
     [t("seconds"), 1],
   ] as const;
   return (
-    <FormDialog
-      title={t("Retention rule")}
-      verb={t("Save")}
-      onSubmit={save}
-      onClose={props.onClose}
-    >
+    <FormDialog title={t("Retention rule")} verb={t("Save")} onSubmit={save}>
       <Field
         label={t("Prefix")}
         name="prefix"
         className="mono"
         defaultValue={shown(rule.prefix)}
-        readOnly={!props.isNew}
+        readOnly={!isNew}
       />
       <AmountField
         label={t("Keep this many newest versions")}
@@ -73,13 +63,7 @@ export function Retention({ prefix }: { prefix: Bytes }): ReactNode {
   const query = useQuery({ queryKey: ["retention"], queryFn: listRetention });
   const add = (
     <Change button={{ icon: Plus, children: t("Add a rule") }}>
-      {(close) => (
-        <RuleDialog
-          isNew
-          rule={{ prefix, versions: "20", age_seconds: "2592000" }}
-          onClose={close}
-        />
-      )}
+      <RuleDialog isNew rule={{ prefix, versions: "20", age_seconds: "2592000" }} />
     </Change>
   );
   return (
@@ -111,7 +95,7 @@ export function Retention({ prefix }: { prefix: Bytes }): ReactNode {
                   </td>
                   <td className="actions">
                     <Change button={{ kind: "quiet", icon: Pencil, label: t("Edit") }}>
-                      {(close) => <RuleDialog rule={rule} onClose={close} />}
+                      <RuleDialog rule={rule} />
                     </Change>
                     <Remove
                       title={t("Remove the rule for {name}", {

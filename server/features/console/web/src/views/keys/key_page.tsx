@@ -79,14 +79,11 @@ function Actions({ name, datum }: { name: Bytes; datum: Datum | null }): ReactNo
       )}
       {edits && (
         <Opens button={{ icon: Trash2, label: t("Delete the key"), hidden: !datum }}>
-          {(close) => (
-            <PlanDialog
-              title={t("Delete the key")}
-              verb={t("Delete")}
-              makePlan={() => planFor(name, "delete")}
-              onClose={close}
-            />
-          )}
+          <PlanDialog
+            title={t("Delete the key")}
+            verb={t("Delete")}
+            makePlan={() => planFor(name, "delete")}
+          />
         </Opens>
       )}
     </div>

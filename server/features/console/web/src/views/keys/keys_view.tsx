@@ -25,7 +25,7 @@ const TYPING_PAUSE_MS = 250;
 
 const chosenSeparator = keptStore("localStorage", "separator");
 
-function NewKey({ folder, onClose }: { folder: Bytes; onClose: () => void }): ReactNode {
+function NewKey({ folder }: { folder: Bytes }): ReactNode {
   const session = useSession();
   const drafts = useDrafts();
   const begin = async (key: Bytes): Promise<void> => {
@@ -39,7 +39,6 @@ function NewKey({ folder, onClose }: { folder: Bytes; onClose: () => void }): Re
       title={t("New key")}
       verb={t("Continue")}
       onSubmit={(fields) => begin(typedKey(fields("key"), folder))}
-      onClose={onClose}
     >
       <Field
         label={t("Key")}
@@ -90,7 +89,7 @@ export function KeysView(): ReactNode {
           <h1>{t("Configuration")}</h1>
           {offersEditing(session) && session.writable.length > 0 && (
             <Opens button={{ icon: Plus, children: t("New key") }}>
-              {(close) => <NewKey folder={folder} onClose={close} />}
+              <NewKey folder={folder} />
             </Opens>
           )}
         </header>

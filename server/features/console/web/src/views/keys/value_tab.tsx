@@ -137,17 +137,14 @@ function FormatChoice(props: {
 function Discard({ name }: { name: Bytes }): ReactNode {
   return (
     <Opens button={{ children: t("Discard") }}>
-      {(close) => (
-        <FormDialog
-          danger
-          title={t("Discard your edit?")}
-          verb={t("Discard")}
-          onSubmit={() => setDraft(name, undefined)}
-          onClose={close}
-        >
-          <p>{t("Your unsaved edits will be lost.")}</p>
-        </FormDialog>
-      )}
+      <FormDialog
+        danger
+        title={t("Discard your edit?")}
+        verb={t("Discard")}
+        onSubmit={() => setDraft(name, undefined)}
+      >
+        <p>{t("Your unsaved edits will be lost.")}</p>
+      </FormDialog>
     </Opens>
   );
 }

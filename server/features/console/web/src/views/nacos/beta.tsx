@@ -85,7 +85,7 @@ function OtherEdit({ name, beta, own }: { name: Bytes; beta?: Beta; own: Bytes }
   );
 }
 
-function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): ReactNode {
+function BetaDialog({ name }: { name: Bytes }): ReactNode {
   const query = useQuery({
     ...FIXED,
     queryKey: ["beta", name],
@@ -130,7 +130,6 @@ function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): Re
           <Button onClick={() => void showOther().then(reset)}>{t("Show their edit")}</Button>
         )
       }
-      onClose={onClose}
     >
       <Loaded query={query}>
         {() => (
@@ -162,15 +161,12 @@ function BetaDialog({ name, onClose }: { name: Bytes; onClose: () => void }): Re
 export function BetaActions({ name, exists }: { name: Bytes; exists: boolean }): ReactNode {
   const end = (title: string, promotes: boolean): ReactNode => (
     <Change button={{ children: title, hidden: !exists }}>
-      {(close) => (
-        <PlanDialog
-          title={title}
-          verb={title}
-          message={title}
-          makePlan={() => planEnd(name, promotes)}
-          onClose={close}
-        />
-      )}
+      <PlanDialog
+        title={title}
+        verb={title}
+        message={title}
+        makePlan={() => planEnd(name, promotes)}
+      />
     </Change>
   );
   return (
@@ -178,7 +174,7 @@ export function BetaActions({ name, exists }: { name: Bytes; exists: boolean }):
       <Change
         button={{ icon: FlaskConical, children: exists ? t("Edit the beta") : t("Start a beta") }}
       >
-        {(close) => <BetaDialog name={name} onClose={close} />}
+        <BetaDialog name={name} />
       </Change>
       {end(t("Promote the beta"), true)}
       {end(t("Stop the beta"), false)}

@@ -54,43 +54,37 @@ function Actions({ instance, isLast }: { instance: Instance; isLast: boolean }):
   return (
     <div className="row">
       <Change key={turn} button={{ children: turn }}>
-        {(close) => (
-          <OverlayDialog
-            instance={instance}
-            verb={turn}
-            danger={isLast}
-            onClose={close}
-            message={turn}
-            changeOf={() => ({ enabled: !instance.enabled })}
-          >
-            <p>
-              {t("This outlasts a restart of the instance. It ends a minute after the instance.")}
-            </p>
-            {isLast && <Notice tone="warn" title={t("No other instance takes calls.")} />}
-          </OverlayDialog>
-        )}
+        <OverlayDialog
+          instance={instance}
+          verb={turn}
+          danger={isLast}
+          message={turn}
+          changeOf={() => ({ enabled: !instance.enabled })}
+        >
+          <p>
+            {t("This outlasts a restart of the instance. It ends a minute after the instance.")}
+          </p>
+          {isLast && <Notice tone="warn" title={t("No other instance takes calls.")} />}
+        </OverlayDialog>
       </Change>
       <Change button={{ children: t("Set the weight") }}>
-        {(close) => (
-          <OverlayDialog
-            instance={instance}
-            verb={t("Save")}
-            onClose={close}
-            message={t("Set the weight")}
-            changeOf={(fields) => ({ weight: Number(fields("weight")) })}
-          >
-            <Field
-              label={t("Weight")}
-              name="weight"
-              type="number"
-              min={0}
-              max={10000}
-              step="any"
-              defaultValue={instance.weight}
-              required
-            />
-          </OverlayDialog>
-        )}
+        <OverlayDialog
+          instance={instance}
+          verb={t("Save")}
+          message={t("Set the weight")}
+          changeOf={(fields) => ({ weight: Number(fields("weight")) })}
+        >
+          <Field
+            label={t("Weight")}
+            name="weight"
+            type="number"
+            min={0}
+            max={10000}
+            step="any"
+            defaultValue={instance.weight}
+            required
+          />
+        </OverlayDialog>
       </Change>
     </div>
   );

@@ -99,11 +99,7 @@ function ScanDialog({ policy, onClose }: { policy: Policy; onClose: () => void }
   );
 }
 
-function PolicyDialog(props: {
-  old?: Policy;
-  onSet: (policy: Policy) => void;
-  onClose: () => void;
-}): ReactNode {
+function PolicyDialog(props: { old?: Policy; onSet: (policy: Policy) => void }): ReactNode {
   const { old } = props;
   const [schema, setSchema] = useState(old?.schema ?? "");
   const save = async (fields: Fields): Promise<void> => {
@@ -129,7 +125,7 @@ function PolicyDialog(props: {
     props.onSet(policy);
   };
   return (
-    <FormDialog wide title={t("Policy")} verb={t("Save")} onSubmit={save} onClose={props.onClose}>
+    <FormDialog wide title={t("Policy")} verb={t("Save")} onSubmit={save}>
       <div className="columns fields">
         <Field
           label={t("Prefix")}
@@ -218,7 +214,7 @@ function Row({ policy, onScan }: { policy: Policy; onScan: (policy: Policy) => v
           onClick={() => onScan(policy)}
         />
         <Change button={{ kind: "quiet", icon: Pencil, label: t("Edit") }}>
-          {(close) => <PolicyDialog old={policy} onSet={onScan} onClose={close} />}
+          <PolicyDialog old={policy} onSet={onScan} />
         </Change>
         <Remove
           title={t("Remove the policy for {name}", { name })}
@@ -240,7 +236,7 @@ export function Policies(): ReactNode {
           {t("A key follows all policies that cover it, whichever client writes it.")}
         </span>
         <Change button={{ icon: Plus, children: t("Add a policy") }}>
-          {(close) => <PolicyDialog onSet={setScanned} onClose={close} />}
+          <PolicyDialog onSet={setScanned} />
         </Change>
       </div>
       <Loaded query={query}>

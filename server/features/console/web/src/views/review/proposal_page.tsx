@@ -76,7 +76,7 @@ function Ending({ proposal, conflict, culprit }: ProposalContent & RolloutReport
   );
 }
 
-function ApproveDialog(props: { proposal: Proposal; onClose: () => void }): ReactNode {
+function ApproveDialog(props: { proposal: Proposal }): ReactNode {
   // The approval is for what the person has read, whatever the page loads behind the dialog.
   const [read] = useState(props.proposal);
   const { id, approvers = [], approvals_needed = 0, rollout, wait } = props.proposal;
@@ -88,12 +88,7 @@ function ApproveDialog(props: { proposal: Proposal; onClose: () => void }): Reac
     );
   };
   return (
-    <FormDialog
-      title={t("Proposal {id}", { id })}
-      verb={t("Approve")}
-      onSubmit={submit}
-      onClose={props.onClose}
-    >
+    <FormDialog title={t("Proposal {id}", { id })} verb={t("Approve")} onSubmit={submit}>
       <p>
         {rollout
           ? t(
@@ -148,7 +143,7 @@ function Actions({ proposal, conflict, steps, hasValues }: ProposalContent): Rea
           hidden: !proposal.waits_for_me || Boolean(conflict),
         }}
       >
-        {(close) => <ApproveDialog proposal={proposal} onClose={close} />}
+        <ApproveDialog proposal={proposal} />
       </Change>
     </div>
   );

@@ -112,7 +112,7 @@ function Canaries({ all }: { all: Canary[] }): ReactNode {
   );
 }
 
-function PromoteDialog({ proposal, rollout, onClose }: Props & { onClose: () => void }): ReactNode {
+function PromoteDialog({ proposal, rollout }: Props): ReactNode {
   // If this stage passes behind the dialog, the click must not end the next one.
   const [stage] = useState(rollout.stage ?? 0);
   return (
@@ -121,7 +121,6 @@ function PromoteDialog({ proposal, rollout, onClose }: Props & { onClose: () => 
       title={t("End stage {number} without evidence?", { number: stage + 1 })}
       verb={t("Promote the stage")}
       onSubmit={() => steer(proposal.id, "PROMOTE", { stage })}
-      onClose={onClose}
     >
       <p>
         {stage + 1 < rollout.strategy.stages.length
@@ -159,7 +158,7 @@ export function RolloutCard(props: Props): ReactNode {
           hidden: !proposal.may_promote,
         }}
       >
-        {(close) => <PromoteDialog {...props} onClose={close} />}
+        <PromoteDialog {...props} />
       </Change>
     </div>
   );

@@ -20,7 +20,7 @@ const BYTE_UNITS = [
   ["B", 1],
 ] as const;
 
-function LimitDialog({ limit, onClose }: { limit: Limit; onClose: () => void }): ReactNode {
+function LimitDialog({ limit }: { limit: Limit }): ReactNode {
   const save = (fields: Fields): Promise<void> =>
     setLimit({
       name: fields("name"),
@@ -31,7 +31,7 @@ function LimitDialog({ limit, onClose }: { limit: Limit; onClose: () => void }):
       requests_per_second: amountOf(fields, "requests"),
     });
   return (
-    <FormDialog title={t("Limit")} verb={t("Save")} onSubmit={save} onClose={onClose}>
+    <FormDialog title={t("Limit")} verb={t("Save")} onSubmit={save}>
       <Field
         label={t("Name")}
         name="name"
@@ -100,7 +100,7 @@ export function Limits(): ReactNode {
           {t("A limit keeps one user or prefix from using up the cluster.")}
         </span>
         <Change button={{ icon: Plus, children: t("Add a limit") }}>
-          {(close) => <LimitDialog limit={NO_LIMIT} onClose={close} />}
+          <LimitDialog limit={NO_LIMIT} />
         </Change>
       </div>
       <Loaded query={query}>
@@ -121,7 +121,7 @@ export function Limits(): ReactNode {
                   </td>
                   <td className="actions">
                     <Change button={{ kind: "quiet", icon: Pencil, label: t("Edit") }}>
-                      {(close) => <LimitDialog limit={limit} onClose={close} />}
+                      <LimitDialog limit={limit} />
                     </Change>
                     <Remove
                       title={t("Remove the limit {name}", { name: visible(limit.name) })}

@@ -36,15 +36,7 @@ export function passwordOf(fields: Fields): string {
   return fields("password");
 }
 
-function RolesDialog({
-  name,
-  held,
-  onClose,
-}: {
-  name: string;
-  held: string[];
-  onClose: () => void;
-}): ReactNode {
+function RolesDialog({ name, held }: { name: string; held: string[] }): ReactNode {
   const query = useQuery({ ...FIXED, queryKey: ["all roles"], queryFn: listRoles });
   // A user can have the role root although nobody has added it.
   const roles = [...new Set([ROOT, ...(query.data ?? [])])];
@@ -60,7 +52,6 @@ function RolesDialog({
       verb={t("Save")}
       disabled={!query.data}
       onSubmit={save}
-      onClose={onClose}
     >
       <Loaded query={query}>
         {() =>
@@ -107,7 +98,7 @@ function UserRow({ name }: { name: string }): ReactNode {
             disabled: !roles,
           }}
         >
-          {(close) => <RolesDialog name={name} held={roles ?? []} onClose={close} />}
+          <RolesDialog name={name} held={roles ?? []} />
         </Change>
         <ChangeForm
           button={{ kind: "quiet", icon: KeyRound, label: t("New password for {name}", who) }}
