@@ -99,6 +99,7 @@ export const CHINESE = {
   Candidate: "候选者",
   "Certificates expire": "证书到期时间",
   Change: "修改",
+  "Change your password": "修改我的密码",
   Changed: "修改",
   Changes: "变更记录",
   "Changes that people approve, or applications try, before they are written.":
@@ -115,6 +116,8 @@ export const CHINESE = {
   "Choose a key": "请选择一个键",
   "Choose a longer prefix, or open the history of one key.":
     "请选择更长的前缀，或查看单个键的历史。",
+  "Choose a new one. This ends your other sessions and watches.":
+    "请设置新密码。你的其他会话和监听将随之结束。",
   Client: "客户端",
   "Client URL": "客户端地址",
   "Clients that only read it do not appear here, nor do browsers.":
@@ -125,6 +128,9 @@ export const CHINESE = {
   Cluster: "集群",
   "Cluster {id}": "集群 {id}",
   Committed: "已提交",
+  "Current password": "当前密码",
+  "Log in with {provider}": "通过 {provider} 登录",
+  "Or as a local user:": "或使用本地用户：",
   "Remove history with “datumctl compaction REVISION”, delete keys, or raise --quota-backend-bytes.":
     "请用“datumctl compaction REVISION”清除历史、删除键，或调大 --quota-backend-bytes。",
   Compare: "对比",
@@ -452,6 +458,7 @@ export const CHINESE = {
   "Show their edit": "查看对方的修改",
   "Show this change": "查看此变更",
   "Since stage": "加入阶段",
+  "Single sign-on has failed": "单点登录失败",
   Size: "大小",
   "Skip to the content": "跳到主要内容",
   "Skip: .datumignore": "跳过：.datumignore",
@@ -570,6 +577,7 @@ export const CHINESE = {
   "This key does not exist": "此键不存在",
   "This key exists already.": "此键已存在。",
   "This key was deleted while you were editing": "在你编辑期间，此键已被删除",
+  "This log-in was not begun in this tab.": "此次登录不是在本标签页发起的。",
   "This looks like an export of Nacos. “datumctl nacos import” also reads its metadata.":
     "这似乎是 Nacos 的导出文件。“datumctl nacos import”还会读取其元数据。",
   "This member does not answer": "此节点没有响应",
@@ -653,6 +661,7 @@ export const CHINESE = {
   "You may not write this key.": "你无权写入此键。",
   "Your approval is counted": "已记录你的批准",
   "Your edit": "你的修改",
+  "Your password is changed": "密码已修改",
   "Your session has ended": "会话已结束",
   "The provider has not revoked your login": "身份提供方未撤销您的登录",
   "This tab has forgotten the login. To end it everywhere, log out at the provider.":

@@ -4,11 +4,8 @@
 
 import { keptStore } from "../data/store";
 import { CHINESE } from "./chinese";
-import { CHINESE_SIGN_ON } from "./chinese_sign_on";
 
-const PHRASES = { ...CHINESE, ...CHINESE_SIGN_ON };
-
-export type Phrase = keyof typeof PHRASES;
+export type Phrase = keyof typeof CHINESE;
 
 export const chosenLanguage = keptStore("localStorage", "language");
 
@@ -23,7 +20,7 @@ export function locale(): string {
 
 /** Replaces each {name} by its value. */
 export function t(phrase: Phrase, values: Record<string, string | number> = {}): string {
-  const text = isChinese() ? PHRASES[phrase] : phrase;
+  const text = isChinese() ? CHINESE[phrase] : phrase;
   return text.replace(
     /\{(\w+)\}/g,
     (_, name: string) => values[name]?.toLocaleString(locale()) ?? "",
