@@ -3,7 +3,6 @@
 // The commands that ask a server about its archive, or switch from one cluster to another.
 
 #include <iostream>
-
 #include <string>
 
 #include "absl/status/status.h"
@@ -20,8 +19,6 @@
 
 namespace client {
 namespace {
-
-enum class SwitchJob { kStatus, kBackUp, kHandOver, kClaim, kPromote };
 
 struct SwitchArguments {
   bool force = false;
@@ -96,62 +93,69 @@ absl::Status WaitUntilPromoted(const Client& client) {
       "the standby is promoted, but does not serve yet; see its log");
 }
 
-absl::StatusOr<SwitchResponse> Switch(const Command& command, const SwitchArguments& wanted,
-                                      SwitchJob verb) {
-  const Arguments& arguments = command.arguments;
-  if (verb == SwitchJob::kHandOver) {
-    RETURN_IF_ERROR(
-        Confirm(arguments, {"this cluster takes no writes afterwards"}, Asks::kIfSurprised));
-    return command.client->ArchiveHandOver();
-  }
-  if (verb == SwitchJob::kClaim) return command.client->ArchiveClaim(wanted.force);
-  return command.client->StandbyPromote(wanted.force);
-}
-
-void PrintSwitch(SwitchJob verb, const SwitchResponse& done) {
-  const std::string timeline =
-      done.timeline() == 0 ? "" : absl::StrCat(" in timeline ", done.timeline());
-  if (verb == SwitchJob::kHandOver) {
-    std::cout << "Handed over at revision " << done.revision()
-              << ". Now run `datumctl standby promote` on the standby\n";
-  } else if (verb == SwitchJob::kClaim) {
-    std::cout << "This cluster takes writes" << timeline << "\n";
-  } else if (done.new_revision() == done.revision()) {
-    std::cout << "Promoted at revision " << done.revision() << timeline << ". Nothing is lost\n";
+Exit RunArchiveStatus(Command* command, const SwitchArguments& wanted) {
+  ASSIGN_OR_RETURN(const auto status, command->client->ArchiveStatus());
+  if (command->arguments.format == OutputFormat::kJson) {
+    std::cout << GoJson(status) << "\n";
   } else {
-    std::cout << "Promoted with all writes up to revision " << done.revision()
-              << ". The cluster goes on at revision " << done.new_revision() << timeline << "\n";
+    PrintArchiveStatus(status);
   }
+  const std::string problem = wanted.check ? ProblemOf(status, wanted.max_lag) : "";
+  if (!problem.empty()) return absl::FailedPreconditionError(problem);
+  return kDone;
 }
 
-Exit RunSwitch(Command* command, const SwitchArguments& wanted, SwitchJob verb) {
-  const bool as_json = command->arguments.format == OutputFormat::kJson;
-  if (verb == SwitchJob::kStatus) {
-    ASSIGN_OR_RETURN(const auto status, command->client->ArchiveStatus());
-    if (as_json) std::cout << GoJson(status) << "\n";
-    if (!as_json) PrintArchiveStatus(status);
-    const std::string problem = wanted.check ? ProblemOf(status, wanted.max_lag) : "";
-    return problem.empty() ? kDone : Fail(absl::FailedPreconditionError(problem), kFailed);
-  }
-  if (verb == SwitchJob::kBackUp) {
-    ASSIGN_OR_RETURN(const auto begun, command->client->ArchiveBackUp());
-    std::cout
-        << (as_json ? GoJson(begun)
+Exit RunBackUp(Command* command) {
+  ASSIGN_OR_RETURN(const auto begun, command->client->ArchiveBackUp());
+  std::cout << (command->arguments.format == OutputFormat::kJson
+                    ? GoJson(begun)
                     : "A full backup begins. `datumctl archive list` shows it when it is complete")
-        << "\n";
-    return kDone;
-  }
-  if (verb == SwitchJob::kPromote && command->client->endpoints().size() != 1) {
+            << "\n";
+  return kDone;
+}
+
+std::string InTimeline(const SwitchResponse& done) {
+  return done.timeline() == 0 ? "" : absl::StrCat(" in timeline ", done.timeline());
+}
+
+void PrintSwitch(const Command& command, const SwitchResponse& done, const std::string& text) {
+  if (!done.warning().empty()) std::cerr << "Warning: " << base::Printable(done.warning()) << "\n";
+  std::cout << (command.arguments.format == OutputFormat::kJson ? GoJson(done) : text) << "\n";
+}
+
+Exit RunHandOver(Command* command) {
+  RETURN_IF_ERROR(
+      Confirm(command->arguments, {"this cluster takes no writes afterwards"}, Asks::kIfSurprised));
+  ASSIGN_OR_RETURN(const auto done, command->client->ArchiveHandOver());
+  PrintSwitch(*command, done,
+              absl::StrCat("Handed over at revision ", done.revision(),
+                           ". Now run `datumctl standby promote` on the standby"));
+  return kDone;
+}
+
+Exit RunClaim(Command* command, const SwitchArguments& wanted) {
+  ASSIGN_OR_RETURN(const auto done, command->client->ArchiveClaim(wanted.force));
+  PrintSwitch(*command, done, "This cluster takes writes" + InTimeline(done));
+  return kDone;
+}
+
+std::string PromotionText(const SwitchResponse& done) {
+  if (done.new_revision() == done.revision())
+    return absl::StrCat("Promoted at revision ", done.revision(), InTimeline(done),
+                        ". Nothing is lost");
+  return absl::StrCat("Promoted with all writes up to revision ", done.revision(),
+                      ". The cluster goes on at revision ", done.new_revision(), InTimeline(done));
+}
+
+Exit RunStandbyPromote(Command* command, const SwitchArguments& wanted) {
+  if (command->client->endpoints().size() != 1) {
     return Fail(absl::InvalidArgumentError("--endpoints must name the one standby to promote"),
                 kBadUsage);
   }
-  ASSIGN_OR_RETURN(const auto done, Switch(*command, wanted, verb));
-  if (!done.warning().empty()) std::cerr << "Warning: " << base::Printable(done.warning()) << "\n";
-  if (as_json) std::cout << GoJson(done) << "\n";
-  if (!as_json) PrintSwitch(verb, done);
-  const absl::Status serves =
-      verb == SwitchJob::kPromote ? WaitUntilPromoted(*command->client) : absl::OkStatus();
-  return serves.ok() ? kDone : Fail(serves, kFailed);
+  ASSIGN_OR_RETURN(const auto done, command->client->StandbyPromote(wanted.force));
+  PrintSwitch(*command, done, PromotionText(done));
+  RETURN_IF_ERROR(WaitUntilPromoted(*command->client));
+  return kDone;
 }
 
 }  // namespace
@@ -161,23 +165,21 @@ void AddSwitch(CLI::App* parent, Arguments* arguments) {
   CLI::App* const group = parent->get_subcommand("archive");
   CLI::App* status =
       AddVerb(group, "status", "Shows the lag of a member's archive, or of a standby",
-              {With(RunSwitch, wanted, SwitchJob::kStatus), kSimpleOrJson}, arguments);
+              {With(RunArchiveStatus, wanted), kSimpleOrJson}, arguments);
   CLI::Option* check = status->add_flag(
       "--check", wanted->check, "exit with 1 if the archive is missing, fails, is damaged or lags");
   AddDuration(status, "--max-lag", &wanted->max_lag, "the lag that --check allows")->needs(check);
-  AddVerb(group, "back-up", "Begins a full backup into the archive now",
-          {With(RunSwitch, wanted, SwitchJob::kBackUp), 0}, arguments);
+  AddVerb(group, "back-up", "Begins a full backup into the archive now", {RunBackUp, 0}, arguments);
   AddVerb(group, "hand-over", "Stops all writes and archives the last ones, for a planned switch",
-          {With(RunSwitch, wanted, SwitchJob::kHandOver), kSimpleOrJson | kWaitsLong | kCautious},
-          arguments);
+          {RunHandOver, kSimpleOrJson | kWaitsLong | kCautious}, arguments);
   AddVerb(group, "claim", "Makes this cluster the owner of its archive, and undoes a hand-over",
-          {With(RunSwitch, wanted, SwitchJob::kClaim), kSimpleOrJson | kWaitsLong}, arguments)
+          {With(RunClaim, wanted), kSimpleOrJson | kWaitsLong}, arguments)
       ->add_flag("--force", wanted->force,
                  "also if another cluster archives there, or the archive is out of reach");
 
   CLI::App* standby = AddGroup(parent, "standby", "Manages a server that follows an archive");
   AddVerb(standby, "promote", "Makes the standby a cluster that others can join",
-          {With(RunSwitch, wanted, SwitchJob::kPromote), kSimpleOrJson | kWaitsLong}, arguments)
+          {With(RunStandbyPromote, wanted), kSimpleOrJson | kWaitsLong}, arguments)
       ->add_flag("--force", wanted->force,
                  "also if the primary still archives, or the archive is out of reach");
   AddExamples(standby, {"standby promote --endpoints standby:2379"});
