@@ -9,6 +9,7 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"

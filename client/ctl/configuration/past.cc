@@ -73,8 +73,7 @@ absl::Status FindClusterInCharge(const Client& client, const std::string& prefix
   etcdserverpb::RangeRequest probe = RangeOf(PrefixOf(prefix).key());
   probe.set_count_only(true);
   const absl::Status read = client.Range(probe).status();
-  const bool is_final =
-      IsReadOnlyRefusal(read) || absl::IsUnavailable(read) || absl::IsDeadlineExceeded(read);
+  const bool is_final = IsReadOnlyRefusal(read) || IsInDoubt(read);
   return is_final ? read : absl::OkStatus();
 }
 

@@ -296,10 +296,6 @@ absl::StatusOr<int64_t> Plan::Undo(const Client& client, int64_t revision,
   return response->header().revision();
 }
 
-bool IsInDoubt(const absl::Status& call) {
-  return absl::IsUnavailable(call) || absl::IsDeadlineExceeded(call);
-}
-
 datum::config::Wait WaitOf(const PrefixArguments& wanted) {
   datum::config::Wait wait;
   wait.set_timeout_ms(std::max<int64_t>(absl::ToInt64Milliseconds(wanted.wait_timeout), 1));

@@ -96,7 +96,4 @@ datum::config::Wait WaitOf(const PrefixArguments& wanted);
 
 absl::StatusOr<bool> LeaseLives(const Client& client, int64_t lease);
 
-// True if the cluster has not answered, so a write may or may not have happened.
-bool IsInDoubt(const absl::Status& call);
-
 }  // namespace client

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// busy.h: calls that a limit of requests refuses.
+// busy.h: calls that a limit of requests refuses, or that get no answer.
 
 #pragma once
 
@@ -9,6 +9,11 @@
 #include "absl/time/clock.h"
 
 namespace client {
+
+// True if the cluster has not answered, so a write may or may not have happened.
+inline bool IsInDoubt(const absl::Status& call) {
+  return absl::IsUnavailable(call) || absl::IsDeadlineExceeded(call);
+}
 
 inline bool IsOverRequestLimit(const absl::Status& status) {
   return absl::IsResourceExhausted(status) && absl::EndsWith(status.message(), " a second");

@@ -17,6 +17,7 @@
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "client/ctl/commands.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/connection/saved_logins.h"
 #include "client/ctl/json.h"
 
@@ -110,7 +111,7 @@ absl::StatusOr<TokenResponse> RunDeviceFlow(const Client& client) {
        absl::Now() + pause < end;) {
     absl::SleepFor(pause);
     absl::StatusOr<TokenResponse> answer = client.SignOnToken(request);
-    if (absl::IsUnavailable(answer.status()) || absl::IsDeadlineExceeded(answer.status())) {
+    if (IsInDoubt(answer.status())) {
       std::cerr << "Warning: " << answer.status().message() << "\n";
       pause *= 2;
     } else if (!answer.ok() || !answer->token().empty()) {

@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 
@@ -63,7 +64,7 @@ Exit RaiseFormat(Command* command) {
   const auto upgraded = command->client->ClusterUpgrade();
   if (!upgraded.ok()) {
     const int code = FailWithAdvice(upgraded.status());
-    if (absl::IsUnavailable(upgraded.status()) || absl::IsDeadlineExceeded(upgraded.status())) {
+    if (IsInDoubt(upgraded.status())) {
       std::cerr
           << "The raise may have begun. Run this command again, and start no older version.\n";
     }

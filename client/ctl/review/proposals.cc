@@ -18,6 +18,7 @@
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/unified_diff.h"
+#include "client/ctl/connection/busy.h"
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
@@ -179,7 +180,7 @@ absl::Status RunProposalVerb(const Command& command, const ProposalArguments& wa
 
 Exit RunProposal(Command* command, const ProposalArguments& wanted, ProposalJob verb) {
   const absl::Status done = RunProposalVerb(*command, wanted, verb);
-  if (absl::IsDeadlineExceeded(done) || absl::IsUnavailable(done)) {
+  if (IsInDoubt(done)) {
     return absl::UnavailableError(
         absl::StrCat(done.message(), ". It is safe to run the command again"));
   }
