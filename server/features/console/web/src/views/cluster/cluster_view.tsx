@@ -2,17 +2,16 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode } from "react";
-import { modeOf, useArchive } from "../../api/archive";
+import { type ArchiveStatus, modeOf, useArchive } from "../../api/archive";
 import { queries } from "../../api/queries";
 import { type Cluster, readCluster } from "../../api/reports";
-import { Notice, Page } from "../../components/basics";
+import { Card, Fact, Notice, Page } from "../../components/basics";
 import { Loaded } from "../../components/failure";
 import { nameOf } from "../../components/members";
 import { hexId, timeOfDay } from "../../language/format";
 import { t } from "../../language/translate";
 import { diagnose } from "./diagnosis";
 import { MemberCard } from "./member_card";
-import { StandbyCard } from "./standby_card";
 import { Events, Timeline } from "./timeline";
 import { type Tracks, followAll } from "./tracks";
 
@@ -97,6 +96,23 @@ function MembersPage(): ReactNode {
         {(observation) => <Members {...observation} isCurrent={!query.error} />}
       </Loaded>
     </Page>
+  );
+}
+
+/** A standby runs no Raft node, so it has no members and no elections. */
+function StandbyCard({ revision = "0", timeline }: ArchiveStatus): ReactNode {
+  return (
+    <Card title={t("Standby")}>
+      <p className="muted">
+        {t(
+          "This server follows an archive, and needs no leader. “datumctl standby promote” makes it a cluster.",
+        )}
+      </p>
+      <dl className="pairs">
+        <Fact name={t("Applied")}>{t("revision {revision}", { revision })}</Fact>
+        <Fact name={t("Timeline")}>{timeline ?? "–"}</Fact>
+      </dl>
+    </Card>
   );
 }
 
