@@ -17,7 +17,6 @@
 #include "base/utf8.h"
 #include "client/ctl/command_line/caution.h"
 #include "client/ctl/files/child.h"
-#include "client/ctl/files/child_guard.h"
 #include "client/ctl/text.h"
 
 namespace client {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/ctl/files/child_guard.h"
+#include "client/ctl/files/child.h"
 #include "gtest/gtest.h"
 #include "tests/unit/client/ctl/applications/sync_fixture.h"
 
