@@ -5,8 +5,7 @@
 import { Eye, Languages, LockOpen, LogOut, Moon, Sun, User } from "lucide-react";
 import { type ReactNode } from "react";
 import { endSession, useSession } from "./api/session";
-import { Button } from "./components/basics";
-import { ClusterLabel } from "./components/cluster_label";
+import { Button, ClusterLabel } from "./components/basics";
 import { FormDialog, Opens } from "./components/dialog";
 import { ModeBanner } from "./components/mode_banner";
 import { visible } from "./data/bytes";

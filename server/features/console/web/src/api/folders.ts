@@ -5,9 +5,9 @@
 import { type Bytes, join, shown, slice } from "../data/bytes";
 import { type Plan, type Step, type Wish, planOf } from "../data/plan";
 import { withPrefix } from "../data/range";
-import { surprisesOfLeases, surprisesOfPrefix } from "../data/surprises";
 import { t } from "../language/translate";
 import { type Snapshot, readKeys } from "./keys";
+import { surprisesOfLeases, surprisesOfPrefix } from "./surprises";
 
 async function readExisting(prefix: Bytes): Promise<Snapshot> {
   const keys = await readKeys(withPrefix(prefix));

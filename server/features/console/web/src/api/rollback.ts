@@ -5,9 +5,9 @@
 import { type Bytes, fromBase64 } from "../data/bytes";
 import { type Plan } from "../data/plan";
 import { type KeyRange, prefixOf } from "../data/range";
-import { surprisesOfPrefix } from "../data/surprises";
 import { call, toWire } from "./call";
 import { type Edit, type Moment, checkSize } from "./keys";
+import { surprisesOfPrefix } from "./surprises";
 
 const SKIPS = { LEASE_ENDED: "leaseEnded", NOT_RETAINED: "notRetained" } as const;
 

@@ -6,6 +6,7 @@ import { CircleAlert, CircleCheck, Info, type LucideIcon, TriangleAlert } from "
 import { type ComponentProps, type ReactNode, useId, useRef, useState } from "react";
 import { type Bytes, shown } from "../data/bytes";
 import { t } from "../language/translate";
+import { LABEL, LABEL_COLOR } from "../page";
 import { linkTo } from "../route";
 
 export type Tone = "plain" | "good" | "warn" | "bad" | "info";
@@ -261,5 +262,16 @@ export function Checkbox({ label, ...input }: InputProps & { label: ReactNode })
       <input type="checkbox" {...input} />
       {label}
     </label>
+  );
+}
+
+/** Shows the cluster's label wherever a person could confuse two clusters. */
+export function ClusterLabel(): ReactNode {
+  return (
+    LABEL && (
+      <span className="cluster-label" data-color={LABEL_COLOR}>
+        {LABEL}
+      </span>
+    )
   );
 }

@@ -8,8 +8,7 @@ import { Trash2, X } from "lucide-react";
 import { type ReactNode, createContext, useContext, useState } from "react";
 import { offersEditing, useSession } from "../api/session";
 import { t } from "../language/translate";
-import { Button } from "./basics";
-import { ClusterLabel } from "./cluster_label";
+import { Button, ClusterLabel } from "./basics";
 import { Failure } from "./failure";
 
 /** Closes the dialog of the nearest Opens. */

@@ -5,10 +5,10 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Download, FileArchive, Files, FolderUp } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { surprisesOfFiles } from "../api/files";
 import { type Snapshot, readKeys } from "../api/keys";
 import { FIXED } from "../api/queries";
 import { mayEdit, mayRead, offersEditing, useSession } from "../api/session";
+import { surprisesOfFiles, surprisesOfPrefix } from "../api/surprises";
 import {
   Button,
   Card,
@@ -35,7 +35,6 @@ import { type Bytes, join, shown, slice } from "../data/bytes";
 import { ignoredBy } from "../data/ignored";
 import { type Plan, type Wish, planOf } from "../data/plan";
 import { asFolder, withPrefix } from "../data/range";
-import { surprisesOfPrefix } from "../data/surprises";
 import { size } from "../language/format";
 import { t } from "../language/translate";
 import { goTo, useRoute } from "../route";

@@ -5,9 +5,9 @@
 import { useQuery } from "@tanstack/react-query";
 import { ArrowLeft, Download, Lock, Trash2, Upload } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { surprisesOfFiles } from "../../api/files";
 import { type Datum, READ_BYTES_MAX, readKey, readKeys } from "../../api/keys";
 import { mayEdit, mayRead, useSession } from "../../api/session";
+import { surprisesOfFiles } from "../../api/surprises";
 import { Badge, Button, Empty, FileButton, download } from "../../components/basics";
 import { Opens } from "../../components/dialog";
 import { Loaded } from "../../components/failure";

@@ -2,10 +2,11 @@
 //
 // The warnings that a person must confirm before a plan is written, as in `datumctl`.
 
+import { type Bytes, shown } from "../data/bytes";
+import { type Plan } from "../data/plan";
+import { asFolder } from "../data/range";
 import { t } from "../language/translate";
-import { type Bytes, shown } from "./bytes";
-import { type Plan } from "./plan";
-import { asFolder } from "./range";
+import { checkSyntax } from "./policies";
 
 interface Present {
   datums: ReadonlyMap<Bytes, { lease: string }>;
@@ -32,6 +33,28 @@ export function surprisesOfPrefix(plan: Plan, present: Present): string[] {
     surprises.push(
       t("The prefix has no slash at its end, so it includes {key}.", { key: shown(sibling.key) }),
     );
+  }
+  return surprises;
+}
+
+async function mistakeInFile(name: Bytes, value: Bytes): Promise<string[]> {
+  const key = shown(name);
+  try {
+    const found = await checkSyntax(name, value);
+    if (!found) return [];
+    const { line = 1, reason: cause } = found;
+    return [t("{key} has a syntax error in line {line}: {cause}", { key, line, cause })];
+  } catch (error) {
+    return [t("The syntax of {key} was not checked: {cause}", { key, cause: String(error) })];
+  }
+}
+
+export async function surprisesOfFiles({ steps }: Plan): Promise<string[]> {
+  const surprises: string[] = [];
+  for (const { key, before, after } of steps) {
+    if (before && after === "") surprises.push(t("{key} becomes empty.", { key: shown(key) }));
+    if (after && /\.(json|ya?ml|properties)$/i.test(key))
+      surprises.push(...(await mistakeInFile(key, after)));
   }
   return surprises;
 }
