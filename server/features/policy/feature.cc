@@ -18,7 +18,7 @@ class PolicyFeature final : public Feature {
                   &calls->answer_memory, {reads, value_checks_.Poster(), dry_runs_.Poster()},
                   member->config.memory_bytes) {
     policies_.Register(&calls->registry);
-    calls->AddCheck([this] { policies_.expiry().Step(); });
+    calls->AddCheck([this] { policies_.proposals().EndExpired(); });
     links->check_rollout = std::bind_front(&policy::WriteChecks::CheckRollout, &policies_.checks());
   }
 

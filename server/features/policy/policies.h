@@ -6,7 +6,6 @@
 
 #pragma once
 
-#include "server/features/policy/expiry.h"
 #include "server/features/policy/policy_service.h"
 #include "server/features/policy/proposal_service.h"
 
@@ -30,8 +29,7 @@ class Policies {
         dry_runs_(gate, ThreadsOf(run.dry_runs)),
         checks_(gate, state, quota, &writes_, memory_bytes),
         policies_(gate, state, &reads_, &writes_, &dry_runs_, &checks_),
-        proposals_(gate, space, quota, state, &reads_, &checks_),
-        expiry_(gate, state) {
+        proposals_(gate, space, quota, state, &reads_, &checks_) {
     gate->set_value_checks(&checks_);
   }
 
@@ -40,7 +38,7 @@ class Policies {
     proposals_.Register(registry);
   }
   WriteChecks& checks() { return checks_; }
-  Expiry& expiry() { return expiry_; }
+  ProposalService& proposals() { return proposals_; }
 
  private:
   const ViewReads reads_;
@@ -48,8 +46,7 @@ class Policies {
   CheckQueue dry_runs_;
   WriteChecks checks_;
   const PolicyService policies_;
-  const ProposalService proposals_;
-  Expiry expiry_;
+  ProposalService proposals_;
 };
 
 }  // namespace server::policy

@@ -3,13 +3,14 @@
 // proposal_service.h: the service datum.policy.Proposals, and the writes of Rollouts. Apply decides
 // who may do what (store/policy/review.h).
 //
-// Threads: any.
+// Threads: EndExpired from one; the rest from any.
 
 #pragma once
 
 #include <functional>
 
 #include "absl/status/status.h"
+#include "base/time.h"
 #include "server/api/view_reads.h"
 #include "server/features/policy/write_checks.h"
 #include "server/methods/method_registry.h"
@@ -26,6 +27,10 @@ class ProposalService {
       : gate_(gate), space_(space), quota_(quota), state_(state), reads_(reads), checks_(checks) {}
 
   void Register(MethodRegistry* registry) const;
+
+  // Lets the leader end the proposals whose time is over, so that they free their space. Must be
+  // called regularly. A later call repeats a command that was lost.
+  void EndExpired();
 
  private:
   using FindConflict = std::function<absl::Status(const store::View& view)>;
@@ -53,6 +58,7 @@ class ProposalService {
   const State* const state_;
   const ViewReads* const reads_;
   WriteChecks* const checks_;
+  base::TimePoint expire_at_;
 };
 
 }  // namespace server::policy

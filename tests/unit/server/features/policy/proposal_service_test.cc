@@ -23,7 +23,7 @@ class ProposalTest : public testing::Test, public PolicyMember {
   void PassTime(int64_t ms) {
     time_ms += ms;
     clock.now += std::chrono::seconds(1);
-    policies.expiry().Step();
+    policies.proposals().EndExpired();
   }
   static std::string LargePlan(int number) {
     return absl::StrCat("plan { edits { key: '/p/", number, "' value: '", std::string(1 << 20, 'v'),
