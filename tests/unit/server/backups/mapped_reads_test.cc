@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/backups/mapped_reads.h"
+#include "server/backups/page_check.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
