@@ -13,7 +13,6 @@
 #include "base/long_job.h"
 #include "base/status.h"
 #include "glog/logging.h"
-#include "server/backups/backup_name.h"
 #include "server/backups/backup_stream.h"
 
 namespace server {

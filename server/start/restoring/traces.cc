@@ -20,7 +20,7 @@
 #include "glog/logging.h"
 #include "server/archive/layout/catalog.h"
 #include "server/archive/layout/chain.h"
-#include "server/backups/backup_name.h"
+#include "server/backups/backup_folder.h"
 #include "server/backups/disk_thread.h"
 
 namespace server {
