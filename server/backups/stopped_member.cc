@@ -126,16 +126,6 @@ absl::StatusOr<std::string> ApplyLog(const std::string& directory, store::KvMach
   return log.damage().empty() ? "" : "the log is damaged: " + log.damage();
 }
 
-absl::StatusOr<SavedMember> SaveFromCopy(const std::string& data_dir, const std::string& work,
-                                         const BackupTarget& target, const OnSaved& on_saved) {
-  SavedMember saved;
-  ASSIGN_OR_RETURN(const Machine machine, OpenStoppedMember(data_dir, work, &saved.damage));
-  ASSIGN_OR_RETURN(saved.revision, SaveMachine(*machine, target, on_saved));
-  saved.term = machine->applied().term.value();
-  saved.index = machine->applied().index.value();
-  return saved;
-}
-
 }  // namespace
 
 absl::StatusOr<Machine> OpenStoppedMember(const std::string& data_dir, const std::string& work,
@@ -184,7 +174,12 @@ absl::StatusOr<SavedMember> SaveStoppedMember(const std::string& data_dir,
   }
   ASSIGN_OR_RETURN(const std::string work, MakeWorkDirectory(target));
   const absl::Cleanup remove_work = [&work] { DataDir::RemoveAll(work); };
-  return SaveFromCopy(data_dir, work, target, on_saved);
+  SavedMember saved;
+  ASSIGN_OR_RETURN(const Machine machine, OpenStoppedMember(data_dir, work, &saved.damage));
+  ASSIGN_OR_RETURN(saved.revision, SaveMachine(*machine, target, on_saved));
+  saved.term = machine->applied().term.value();
+  saved.index = machine->applied().index.value();
+  return saved;
 }
 
 }  // namespace server
