@@ -10,10 +10,8 @@
 
 #include "base/file.h"
 #include "base/status.h"
-#include "server/archive/objects/deletion.h"
 #include "server/archive/objects/disk_pool.h"
 #include "server/archive/objects/object_files.h"
-#include "server/archive/objects/object_name.h"
 
 namespace server::archive {
 namespace {

@@ -18,7 +18,6 @@
 #include "base/file.h"
 #include "base/random.h"
 #include "base/status.h"
-#include "server/archive/objects/object_name.h"
 #include "server/archive/objects/owned_files.h"
 #include "server/backups/disk_reserve.h"
 

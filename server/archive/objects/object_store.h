@@ -13,11 +13,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/bytes_sink.h"
@@ -78,5 +80,22 @@ class ObjectStore {
   // Ends all calls within a moment, and refuses later ones.
   virtual void Cancel() = 0;
 };
+
+// Tells the names of objects from those of other people's files. No part of a name is empty or
+// begins with '.', so a name cannot leave the archive.
+bool IsObjectName(std::string_view name);
+
+// What follows `prefix` in `key`, if that is the name of an object.
+std::optional<std::string> NameBelow(std::string_view prefix, std::string_view key);
+
+// Errors: InvalidArgument.
+absl::Status CheckObjectName(const std::string& name);
+// The empty folder is the whole archive.
+absl::Status CheckFolderName(const std::string& folder);
+
+// Passes `names` to `remove` in batches, and returns the first error. One locked object must not
+// prevent the other deletions. But an outage ends the loop, because each batch would time out.
+absl::Status DeleteInBatches(std::span<const std::string> names, size_t batch_size,
+                             absl::FunctionRef<absl::Status(std::span<const std::string>)> remove);
 
 }  // namespace server::archive

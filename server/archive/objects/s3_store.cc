@@ -9,8 +9,6 @@
 #include "base/status.h"
 #include "server/archive/objects/aws/answer.h"
 #include "server/archive/objects/aws/bucket.h"
-#include "server/archive/objects/deletion.h"
-#include "server/archive/objects/object_name.h"
 #include "server/archive/objects/s3_creator.h"
 #include "server/archive/objects/s3_upload.h"
 

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/calendar.h"
 #include "base/status.h"
-#include "server/archive/objects/object_name.h"
 
 namespace server::archive {
 namespace {

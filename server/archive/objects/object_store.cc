@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/archive/objects/object_name.h"
+#include "server/archive/objects/object_store.h"
+
+#include <algorithm>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -33,6 +35,17 @@ absl::Status CheckFolderName(const std::string& folder) {
   if (folder.empty()) return absl::OkStatus();
   if (folder.ends_with('/')) return CheckObjectName(folder.substr(0, folder.size() - 1));
   return absl::InvalidArgumentError("not the name of a folder: " + absl::CEscape(folder));
+}
+
+absl::Status DeleteInBatches(std::span<const std::string> names, size_t batch_size,
+                             absl::FunctionRef<absl::Status(std::span<const std::string>)> remove) {
+  absl::Status first;
+  for (size_t at = 0; at < names.size(); at += batch_size) {
+    const absl::Status status = remove(names.subspan(at, std::min(batch_size, names.size() - at)));
+    first.Update(status);
+    if (absl::IsUnavailable(status) || absl::IsCancelled(status)) break;
+  }
+  return first;
 }
 
 }  // namespace server::archive
