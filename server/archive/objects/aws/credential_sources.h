@@ -31,4 +31,10 @@ struct Credentials {
 absl::StatusOr<Credentials> FindCredentials(http_client::Client* http, const std::string& region,
                                             bool may_ask_instance);
 
+// Where ECS and EKS Pod Identity offer a container its credentials. Takes the values of
+// AWS_CONTAINER_CREDENTIALS_*_URI, and prefers the first. Uses no network.
+// Errors: PermissionDenied if secrets would leave the host without TLS. It quotes no URI.
+absl::StatusOr<std::string> ContainerEndpoint(const std::string& relative_uri,
+                                              const std::string& full_uri);
+
 }  // namespace server::aws

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "server/archive/objects/aws/container_endpoint.h"
+#include "server/archive/objects/aws/credential_sources.h"
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
