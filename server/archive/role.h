@@ -39,7 +39,9 @@ class Role {
 
   virtual absl::StatusOr<SwitchResponse> HandOver() = 0;
   virtual absl::StatusOr<SwitchResponse> Claim(bool force) = 0;
-  virtual absl::StatusOr<SwitchResponse> Promote(bool force) = 0;
+  virtual absl::StatusOr<SwitchResponse> Promote(bool force) {
+    return absl::FailedPreconditionError("this server is a member of a cluster, and no standby");
+  }
 };
 
 // The outcome of a step that is repeated. Logs a lasting failure once a minute. Threads: any.

@@ -274,6 +274,4 @@ absl::StatusOr<SwitchResponse> Archiver::Claim(bool force) {
   return response;
 }
 
-absl::StatusOr<SwitchResponse> Archiver::Promote(bool force) { return NotAStandby(); }
-
 }  // namespace server::archive

@@ -49,7 +49,6 @@ class Archiver final : public Role {
   absl::Status BackUp() override;
   absl::StatusOr<SwitchResponse> HandOver() override;
   absl::StatusOr<SwitchResponse> Claim(bool force) override;
-  absl::StatusOr<SwitchResponse> Promote(bool force) override;
 
  private:
   Parts WithCallbacks(Parts parts);

@@ -31,10 +31,6 @@ absl::Status MarkLog(const Gate& gate) {
   return PublishAsServer(gate, command);
 }
 
-absl::Status NotAStandby() {
-  return absl::FailedPreconditionError("this server is a member of a cluster, and no standby");
-}
-
 StatusResponse NoArchive::Status() const {
   StatusResponse status;
   status.set_fenced(!gate_->CheckInCharge().ok());
@@ -57,7 +53,5 @@ absl::StatusOr<SwitchResponse> NoArchive::Claim(bool force) {
   response.set_warning("this member has no archive, so another cluster may take writes too");
   return response;
 }
-
-absl::StatusOr<SwitchResponse> NoArchive::Promote(bool force) { return NotAStandby(); }
 
 }  // namespace server::archive

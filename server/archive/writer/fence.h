@@ -34,13 +34,10 @@ class NoArchive final : public Role {
   absl::StatusOr<SwitchResponse> HandOver() override;
   // If forced, it lifts the fence.
   absl::StatusOr<SwitchResponse> Claim(bool force) override;
-  absl::StatusOr<SwitchResponse> Promote(bool force) override;
 
  private:
   const Gate* const gate_;
   const State* const state_;
 };
-
-absl::Status NotAStandby();
 
 }  // namespace server::archive
