@@ -8,16 +8,13 @@
 #include <utility>
 #include <variant>
 
+#include "server/http/respond.h"
+
 namespace server {
 namespace {
 
 // The least time to hold a client's next connection, because each return may cost a TLS handshake.
 constexpr base::Duration kHoldMin = std::chrono::seconds(1);
-
-class SentAway final : public rpc::StreamHandler {
-  void OnMessage(std::string) override {}
-  void OnHalfClose() override {}
-};
 
 bool IsWrongMember(const Gate& gate, const Callers& callers, const Method& method,
                    const rpc::Call& call, const std::string& request) {
@@ -55,7 +52,7 @@ void SendAwayWhileBehind(const Gate* gate, const Callers* callers, MethodRegistr
           !stream->SendAway(gate->Now() + kHoldMin))
         return open(std::move(stream));
       stream->Finish(absl::UnavailableError("datum: this member is behind"));
-      return std::make_unique<SentAway>();
+      return IgnoreBody();
     };
   });
 }

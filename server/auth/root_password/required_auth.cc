@@ -9,16 +9,12 @@
 
 #include "proto/etcd/rpc.pb.h"
 #include "rpc/typed.h"
+#include "server/http/respond.h"
 
 namespace server {
 namespace {
 
 using Handler = MethodRegistry::Handler;
-
-class RefusedStream final : public rpc::StreamHandler {
-  void OnMessage(std::string) override {}
-  void OnHalfClose() override {}
-};
 
 // `check` gets the encoded request.
 template <typename Check>
@@ -68,7 +64,7 @@ void RefuseWhileAuthIsOff(const Replica* replica, const State* state, MethodRegi
       const absl::Status allowed = CheckAuthIsOn(*replica, *state);
       if (allowed.ok()) return open(std::move(stream));
       stream->Finish(allowed);
-      return std::make_unique<RefusedStream>();
+      return IgnoreBody();
     };
   });
 }
