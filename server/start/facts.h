@@ -146,7 +146,11 @@ struct Running {
 
 struct Facts {
   // `config` must outlive the facts.
-  Facts(const Config* config, uint64_t random);
+  Facts(const Config* config, uint64_t random)
+      : flags(*config),
+        listed(ListedIn(*config).value_or(UrlsByName())),
+        token_hash(TokenHash(*config)),
+        process(random | 1U) {}
 
   const Roster& roster() const { return directory.notes.roster(); }
 
