@@ -386,9 +386,7 @@ std::vector<Step> Adviser::Adding(const Card& member, const Card& cluster, bool 
   std::vector<Place> places = {place};
   for (const RosterMember& known : cluster.roster().members()) {
     if (known.name() != place.name() && !IsAt(place.name(), known.peer_urls(), place)) {
-      if (!known.name().empty())
-        places.push_back(
-            PlaceOf(known.name(), {known.peer_urls().begin(), known.peer_urls().end()}));
+      if (!known.name().empty()) places.push_back(PlaceOf(known));
     } else if (needs_commands) {
       steps.push_back(Datumctl(cluster, {"member", "remove", base::Hex(known.id())}));
     }

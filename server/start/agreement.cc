@@ -134,8 +134,7 @@ class Agreement {
     std::vector<Place> silent;
     for (const RosterMember& member : untold.roster().members()) {
       if (!member.is_learner() && std::ranges::count(NamesOf(adviser_.hosts()), member.name()) == 0)
-        silent.push_back(
-            PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()}));
+        silent.push_back(PlaceOf(member));
     }
     return Waiting(
         Reason::RESTORE_BESIDE_QUORUM,

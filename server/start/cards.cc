@@ -107,6 +107,10 @@ Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls
   return place;
 }
 
+Place PlaceOf(const RosterMember& member) {
+  return PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
+}
+
 bool HasPendingRestore(const Facts& facts) {
   const std::string& id = facts.flags.restore.id;
   return !id.empty() && !store::HasRestore(facts.roster().ancestry(), id);

@@ -10,10 +10,12 @@
 #include <vector>
 
 #include "server/start/facts.h"
+#include "server/start/roster.h"
 
 namespace server::start {
 
 Place PlaceOf(const std::string& name, const std::vector<std::string>& peer_urls);
+Place PlaceOf(const RosterMember& member);
 
 // True if the flags have a --restore-id that this directory has not yet carried out or ignored.
 bool HasPendingRestore(const Facts& facts);

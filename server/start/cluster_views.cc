@@ -57,9 +57,7 @@ bool Supersedes(const Ancestry& later, const Ancestry& earlier) {
 bool HaveMemberAtOnePlace(const Card& a, const Card& b) {
   return HasMemberAt(a, b.place()) || HasMemberAt(b, a.place()) ||
          std::ranges::any_of(a.roster().members(), [&](const RosterMember& member) {
-           return member.id() != a.member_id() &&
-                  HasMemberAt(b, PlaceOf(member.name(),
-                                         {member.peer_urls().begin(), member.peer_urls().end()}));
+           return member.id() != a.member_id() && HasMemberAt(b, PlaceOf(member));
          });
 }
 

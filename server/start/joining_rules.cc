@@ -115,8 +115,7 @@ class Joining {
       if (card.roster().members().empty() && card.heard().empty()) return notes->clear_heard();
       notes->mutable_heard()->MergeFrom(card.heard());
       for (const RosterMember& member : card.roster().members())
-        *notes->add_heard() =
-            PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
+        *notes->add_heard() = PlaceOf(member);
     }
   }
 

@@ -112,9 +112,7 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const ClusterView& o
   if (std::ranges::all_of(adviser.hosts(), has_new_list)) return std::nullopt;
   std::vector<Place> silent;
   for (const RosterMember& member : roster.members()) {
-    if (std::ranges::count(adviser.silent(), member.name()) > 0)
-      silent.push_back(
-          PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()}));
+    if (std::ranges::count(adviser.silent(), member.name()) > 0) silent.push_back(PlaceOf(member));
   }
   return Waiting(
       "member has no leader", Reason::MOVED, cause,

@@ -43,8 +43,7 @@ Decision YieldingTo(const Facts& facts, const Card& rival, Decision waiting) {
   decision.notes.clear_rival_voters();
   for (const RosterMember& member : rival.roster().members()) {
     if (member.is_learner()) continue;
-    *decision.notes.add_rival_voters() =
-        PlaceOf(member.name(), {member.peer_urls().begin(), member.peer_urls().end()});
+    *decision.notes.add_rival_voters() = PlaceOf(member);
   }
   // Only other voters are worth a write. The rival's place changes often, because its members
   // answer in any order.
