@@ -4,7 +4,7 @@
 //
 // The leader confirms renewals with a quorum in regular "rounds". So each round shows that leases
 // can be renewed. A long time without a round is an outage, whatever its cause: no quorum, no
-// leader, a paused process or a stalled disk. It has no threads and reads no clock.
+// leader, a paused process or a stalled disk.
 //
 // It has no threads and reads no clock.
 

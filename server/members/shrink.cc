@@ -115,7 +115,6 @@ absl::StatusOr<std::vector<std::string>> AskForPatterns(rpc::UnaryClient* member
 // Checks that the flags describe this cluster. If no member must leave, they may differ, because an
 // upgrade may be about to change them.
 // Errors: InvalidArgument; those of a call.
-// Errors: InvalidArgument; those of a call.
 absl::Status CheckFlagsFit(const ObservedCluster& cluster, const UrlsByName& list,
                            const WantedMembers& wanted, ListedMembers* listed) {
   std::vector<Member> unlisted = cluster.members;
