@@ -43,10 +43,6 @@ void AutoMembership::Start() {
   });
 }
 
-void AutoMembership::Stop() { removals_.Stop(); }
-
-void AutoMembership::Join() { removals_.Join(); }
-
 std::optional<base::Duration> AutoMembership::PauseAfterRemoval() const {
   if (!start::MayRejoin(member_->config)) return std::nullopt;
   return has_had_leader_ ? kRemovedPause : kRejoinPause;

@@ -24,9 +24,9 @@ class AutoMembership {
 
   void Start();
   void SayGoodbye() { goodbye_.Say(); }
-  void Stop();
+  void Stop() { removals_.Stop(); }
   // Requires: the node has stopped.
-  void Join();
+  void Join() { removals_.Join(); }
 
   // How long this member stays away after its removal. Empty if it must not come back.
   std::optional<base::Duration> PauseAfterRemoval() const;

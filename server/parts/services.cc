@@ -104,7 +104,6 @@ AnswerFileOptions AnswerFilesOf(const LocalMember& member) {
 Services::Services(LocalMember* member, ClientCalls* calls)
     : member_(member),
       gate_(&calls->gate),
-      is_standby_(member->config.IsStandby()),
       hashes_("hashes", kHashThreads, kHashJobsMax),
       large_reads_("large reads", member->config.read_threads, kAnswersWaitingMax),
       backup_threads_("backups", kBackupsMax, kBackupsMax),
@@ -166,7 +165,7 @@ void Services::UpdateHealth() {
 }
 
 void Services::Start() {
-  if (!is_standby_) formats_.Start(&member_->clock);
+  if (!member_->config.IsStandby()) formats_.Start(&member_->clock);
   if (scheduled_backups_ != nullptr) scheduled_backups_->Start();
 }
 

@@ -56,7 +56,6 @@ class Services {
 
   LocalMember* const member_;
   const Gate* const gate_;
-  const bool is_standby_;
   base::ThreadPool hashes_;
   base::ThreadPool large_reads_;
   base::ThreadPool backup_threads_;
