@@ -42,12 +42,10 @@ IntroduceRequest LookRequest(uint64_t member_id) {
   return request;
 }
 
-ListedMembers::ListedMembers(const UrlsByName& listed, const std::string& self,
-                             const TlsContexts& tls, const base::Clock* clock)
+ListedMembers::ListedMembers(const UrlsByName& listed, const TlsContexts& tls,
+                             const base::Clock* clock)
     : dialer_("introducer", clock, tls.to_peers) {
-  UrlsByName others = listed;
-  others.erase(self);
-  List(others);
+  List(listed);
 }
 
 void ListedMembers::List(const UrlsByName& listed) {

@@ -52,9 +52,7 @@ class ListedMembers {
     absl::StatusOr<datum::peer::IntroduceResponse> response;
   };
 
-  // Leaves out the member `self`.
-  ListedMembers(const UrlsByName& listed, const std::string& self, const TlsContexts& tls,
-                const base::Clock* clock);
+  ListedMembers(const UrlsByName& listed, const TlsContexts& tls, const base::Clock* clock);
 
   // Replaces the list. Connections to the addresses that stay are kept.
   void List(const UrlsByName& listed);

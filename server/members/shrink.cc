@@ -257,7 +257,7 @@ absl::Status ShrinkCluster(const Config& config, const std::function<bool()>& st
   }
   RETURN_IF_ERROR(tls.status());
   const base::SystemClock clock;
-  ListedMembers listed(asked, /*self=*/"", *tls, &clock);
+  ListedMembers listed(asked, *tls, &clock);
   ObservedCluster cluster;
   for (base::TimePoint since = clock.Now(); !stop_asked(); base::Pause(kShrinkPause)) {
     ObservedCluster seen = Observe(config, wanted, listed.Look());

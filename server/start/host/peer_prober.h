@@ -23,7 +23,7 @@ class PeerProber {
  public:
   // `clock` must outlive this object.
   PeerProber(const TlsContexts& tls, const base::Clock* clock)
-      : clock_(clock), others_({}, /*self=*/"", tls, clock) {}
+      : clock_(clock), others_({}, tls, clock) {}
 
   void NoteCaller(const IntroduceRequest& request);
 

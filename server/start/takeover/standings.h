@@ -52,7 +52,7 @@ class Standings {
 
  private:
   Standings(const UrlsByName& others, const TlsContexts& tls, const base::Clock* clock)
-      : others_(others, /*self=*/"", tls, clock) {}
+      : others_(others, tls, clock) {}
 
   datum::takeover::Standing published() const;
 
