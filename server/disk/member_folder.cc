@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -17,6 +18,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "server/disk/data_dir.h"
+#include "server/disk/etcd_directory.h"
 
 namespace server {
 namespace {
@@ -50,11 +52,8 @@ absl::StatusOr<std::string> HeadOf(const std::string& path) {
 }
 
 bool HasFileEndingWith(const std::string& directory, const char* suffix) {
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
-    if (absl::EndsWith(entry.path().string(), suffix)) return true;
-  }
-  return false;
+  return std::ranges::any_of(NamesIn(directory),
+                             [&](const std::string& name) { return name.ends_with(suffix); });
 }
 
 // Links etcd's database to a second name, which keeps it when the placeholder replaces the first.
