@@ -75,7 +75,7 @@ class Checker {
     for (const RequestOp& op : ops) {
       if (op.has_request_txn() && !WriteBranches(op.request_txn())) return false;
     }
-    return std::all_of(ops.begin(), ops.end(), [this](const RequestOp& op) {
+    return std::ranges::all_of(ops, [this](const RequestOp& op) {
       if (!op.has_request_put()) return true;
       const Span key = SpanOf(op.request_put().key(), "");
       if (IsCovered(key.begin)) return false;

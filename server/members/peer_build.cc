@@ -23,9 +23,7 @@ constexpr size_t kVersionBytesMax = 64;
 
 // The version is shown in logs and tables.
 bool IsVersion(std::string_view text) {
-  return text.size() <= kVersionBytesMax && std::all_of(text.begin(), text.end(), [](char letter) {
-           return absl::ascii_isgraph(static_cast<unsigned char>(letter));
-         });
+  return text.size() <= kVersionBytesMax && std::ranges::all_of(text, absl::ascii_isgraph);
 }
 
 }  // namespace

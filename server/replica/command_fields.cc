@@ -41,8 +41,8 @@ bool HasOwnUnknownFields(const Message& message) {
 bool HasOwnField(const Message& message, std::string_view full_name) {
   std::vector<const FieldDescriptor*> fields;
   message.GetReflection()->ListFields(message, &fields);
-  return std::any_of(fields.begin(), fields.end(),
-                     [&](const FieldDescriptor* field) { return field->full_name() == full_name; });
+  return std::ranges::any_of(
+      fields, [&](const FieldDescriptor* field) { return field->full_name() == full_name; });
 }
 
 bool HasField(const etcdserverpb::InternalRaftRequest& command, std::string_view full_name) {

@@ -25,8 +25,7 @@ Caller CallerOfHeader(const etcdserverpb::RequestHeader& header) {
 bool IsHeaderOfCaller(const etcdserverpb::RequestHeader& header, const Caller& caller) {
   return caller.token_revision == header.auth_revision() && caller.user == header.username() &&
          caller.outside_person == header.outside_person() &&
-         std::equal(caller.outside_roles.begin(), caller.outside_roles.end(),
-                    header.outside_roles().begin(), header.outside_roles().end());
+         std::ranges::equal(caller.outside_roles, header.outside_roles());
 }
 
 }  // namespace store

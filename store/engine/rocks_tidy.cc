@@ -246,8 +246,7 @@ absl::StatusOr<std::vector<Extent>> FamilyFiles::Extents() const {
                        known == properties.end() ? file.size : known->second->raw_value_size});
     }
   }
-  std::sort(files.begin(), files.end(),
-            [](const Extent& a, const Extent& b) { return a.first < b.first; });
+  std::ranges::sort(files, {}, &Extent::first);
   std::vector<Extent> extents;
   for (Extent& file : files) {
     if (extents.empty() || extents.back().last < file.first) {

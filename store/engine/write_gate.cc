@@ -9,7 +9,7 @@ namespace store {
 
 bool WriteGate::IsClosedFor(std::span<const WriteOperation> operations) const {
   return closed_.has_value() &&
-         std::any_of(operations.begin(), operations.end(), [&](const WriteOperation& operation) {
+         std::ranges::any_of(operations, [&](const WriteOperation& operation) {
            return operation.family == closed_->family && operation.key >= closed_->first &&
                   operation.key <= closed_->last;
          });

@@ -98,8 +98,8 @@ bool IsAuthor(const Caller& caller, const ProposalRecord& record) {
 }
 
 bool HasApproved(const Caller& caller, const ProposalRecord& record) {
-  return std::any_of(record.approvers().begin(), record.approvers().end(),
-                     [&](const std::string& one) { return MayBeSigner(caller, one); });
+  return std::ranges::any_of(record.approvers(),
+                             [&](const std::string& one) { return MayBeSigner(caller, one); });
 }
 
 absl::Status CheckAuthor(const etcdserverpb::TxnRequest& plan, const AuthView& auth,

@@ -69,7 +69,7 @@ bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
     return taken.contains(canary.id()) || (other != 0 && other != record->proposal().id());
   };
   if (step.has_choose() && taken.size() + chosen.size() <= kCanariesMax &&
-      std::none_of(chosen.begin(), chosen.end(), is_taken)) {
+      std::ranges::none_of(chosen, is_taken)) {
     record->mutable_canaries()->MergeFrom(chosen);
     rollout.add_sizes(record->canaries_size());
   }

@@ -20,9 +20,7 @@ using authpb::Permission;
 // twice, and the older type stays in force.
 void Grant(const Permission& granted, authpb::Role* role) {
   auto& all = *role->mutable_keypermission();
-  const auto first = std::find_if(all.begin(), all.end(), [&](const Permission& known) {
-    return known.key() == granted.key();
-  });
+  const auto first = std::ranges::find(all, granted.key(), &Permission::key);
   if (first != all.end() && first->range_end() == granted.range_end()) {
     return first->set_permtype(granted.permtype());
   }
@@ -54,9 +52,8 @@ class EmptyRanges {
              (!deleted.prev_kv() || Allow(deleted, Permission::READ)) &&
              Allow(operation.request_txn());
     };
-    return std::all_of(txn.compare().begin(), txn.compare().end(), compares) &&
-           std::all_of(txn.success().begin(), txn.success().end(), runs) &&
-           std::all_of(txn.failure().begin(), txn.failure().end(), runs);
+    return std::ranges::all_of(txn.compare(), compares) &&
+           std::ranges::all_of(txn.success(), runs) && std::ranges::all_of(txn.failure(), runs);
   }
 
  private:
