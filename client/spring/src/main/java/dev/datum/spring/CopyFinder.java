@@ -14,11 +14,13 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.asm.Opcodes;
 import org.springframework.asm.Type;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Finds the fields of one bean, the source, that other beans have copied during their creation or
@@ -37,7 +39,7 @@ final class CopyFinder {
   // The bean name under which Spring injects the source. A scoped source has its proxy's name.
   private final String injectedName;
   private final Set<String> dependents;
-  private List<Class<?>> typesOfApplication;
+  private final Supplier<List<Class<?>>> typesOfApplication;
 
   CopyFinder(DefaultListableBeanFactory factory, PropertiesBeans beans, String name) {
     this.factory = factory;
@@ -48,6 +50,8 @@ final class CopyFinder {
     injectedName =
         ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
     dependents = new HashSet<>(List.of(factory.getDependentBeans(injectedName)));
+    typesOfApplication =
+        SingletonSupplier.of(() -> beans.createdTypes().filter(this::isOfApplication).toList());
   }
 
   /** Returns the source's fields that the bean has read, or all fields if the search fails. */
@@ -194,7 +198,7 @@ final class CopyFinder {
     Class<?> owner = call.owner();
     List<Class<?>> found = new ArrayList<>();
     if (Modifier.isAbstract(owner.getModifiers()) && call.opcode() != Opcodes.INVOKESPECIAL) {
-      typesOfApplication().stream().filter(owner::isAssignableFrom).forEach(found::add);
+      typesOfApplication.get().stream().filter(owner::isAssignableFrom).forEach(found::add);
     }
     if (Bytecode.isJdkClass(owner)) {
       return found;
@@ -206,13 +210,6 @@ final class CopyFinder {
       found.add(owner);
     }
     return found;
-  }
-
-  private List<Class<?>> typesOfApplication() {
-    if (typesOfApplication == null) {
-      typesOfApplication = beans.createdTypes().filter(this::isOfApplication).toList();
-    }
-    return typesOfApplication;
   }
 
   /** Ignores a superclass's access to its own fields, which may belong to another bean. */

@@ -49,13 +49,6 @@ final class FieldValues {
     return all;
   }
 
-  /** Reads a private field of a Spring class that has no getter for the field. */
-  static Object valueOf(Object holder, String name) {
-    Field field = ReflectionUtils.findField(holder.getClass(), name);
-    ReflectionUtils.makeAccessible(field);
-    return ReflectionUtils.getField(field, holder);
-  }
-
   static boolean isStatic(Field field) {
     return Modifier.isStatic(field.getModifiers());
   }

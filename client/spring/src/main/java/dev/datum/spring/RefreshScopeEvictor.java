@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Predicate;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.util.ReflectionUtils;
 
@@ -132,7 +133,7 @@ final class RefreshScopeEvictor {
   }
 
   private Object cache() {
-    return FieldValues.valueOf(scope(), "cache");
+    return new DirectFieldAccessor(scope()).getPropertyValue("cache");
   }
 
   private Object scope() {

@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
@@ -27,10 +28,10 @@ final class ScheduledTaskGate {
     String[] names =
         factory.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, false, false);
     Object processor = names.length == 0 ? null : factory.getSingleton(names[0]);
+    // Spring has no getter for the registrar.
+    var fields = processor == null ? null : new DirectFieldAccessor(processor);
     registrar =
-        processor == null
-            ? null
-            : (ScheduledTaskRegistrar) FieldValues.valueOf(processor, "registrar");
+        fields == null ? null : (ScheduledTaskRegistrar) fields.getPropertyValue("registrar");
     scheduler = registrar == null ? null : registrar.getScheduler();
     if (scheduler != null) {
       registrar.setTaskScheduler((TaskScheduler) proxy(scheduler, this::schedule));
