@@ -19,7 +19,9 @@ import org.apache.commons.logging.Log;
 import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.Profiles;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
@@ -29,8 +31,8 @@ final class Imports {
   static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
   final ReadTracker reads = new ReadTracker();
+  final Set<ImportLocation> locations = new LinkedHashSet<>();
   private final Log log;
-  private final Set<ImportLocation> locations = new LinkedHashSet<>();
   private final Map<String, DatumPropertySource> sources = new ConcurrentHashMap<>();
   private volatile ConfigurableEnvironment environment;
   private ConnectionProperties connection;
@@ -38,8 +40,6 @@ final class Imports {
   private List<String> profiles;
   private CloudPlatform platform;
   private boolean isRead;
-  // The start's connection, closed at once so that a failed start leaks nothing. Null on failure.
-  private Config initialConfig;
   private View cached;
   private StartupChoice choice;
 
@@ -97,20 +97,17 @@ final class Imports {
     return location;
   }
 
-  Set<ImportLocation> locations() {
-    return locations;
-  }
-
   List<String> profiles() {
     return profiles;
   }
 
-  CloudPlatform platform() {
-    return platform;
-  }
-
-  Config initialConfig() {
-    return initialConfig;
+  boolean isActive(PropertySource<?> document) {
+    Binder binder = new Binder(ConfigurationPropertySources.from(document));
+    String activate = "spring.config.activate.";
+    String[] wanted = binder.bind(activate + "on-profile", String[].class).orElse(new String[0]);
+    return (wanted.length == 0 || Profiles.of(wanted).matches(profiles::contains))
+        && binder.bind(activate + "on-cloud-platform", CloudPlatform.class).orElse(platform)
+            == platform;
   }
 
   /** Returns the view that the cache file had at the start, or null. */
@@ -143,10 +140,12 @@ final class Imports {
   }
 
   private void readInitialSnapshot() throws IOException {
-    initialConfig = null;
     choice = new StartupChoice(connection.cacheFile(), new Snapshot(), new Snapshot());
-    try (Config config = open(null)) {
-      initialConfig = config;
+    Config config;
+    try {
+      config = open(null);
+      // Close the connection at once, so that a failed start leaks nothing.
+      config.close();
     } catch (IOException error) {
       if (!locations.stream().allMatch(ImportLocation::optional)) {
         throw error;
@@ -158,16 +157,16 @@ final class Imports {
       Thread.currentThread().interrupt();
       throw new IOException("the start was interrupted", error);
     }
-    cached = readCacheFile();
-    Snapshot newest = initialConfig.readOnce(view -> new Snapshot(this, view, cached));
+    cached = readCacheFile(config);
+    Snapshot newest = config.readOnce(view -> new Snapshot(this, view, cached));
     choice = new StartupChoice(connection.cacheFile(), newest, snapshotOr(newest, cached));
     reads.switchTo(choice.preferred);
   }
 
   /** Returns the cached view, or null. The library offers that view when we reject the newest. */
-  private View readCacheFile() {
+  private static View readCacheFile(Config config) {
     try {
-      return initialConfig.readOnce(view -> view != initialConfig.view() ? view : null);
+      return config.readOnce(view -> view != config.view() ? view : null);
     } catch (IllegalStateException none) {
       return null;
     }

@@ -193,7 +193,7 @@ final class Refresher
       applier.beans.names().stream().filter(context::isSingleton).forEach(context::getBean);
     }
     try {
-      if (imports.initialConfig() == null || !connect()) {
+      if (!imports.choice().isFromDatum() || !connect()) {
         connector.start();
       }
     } catch (InterruptedException error) {

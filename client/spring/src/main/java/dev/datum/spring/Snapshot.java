@@ -14,14 +14,10 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
-import org.springframework.boot.cloud.CloudPlatform;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
-import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.core.convert.ConversionFailedException;
-import org.springframework.core.env.Profiles;
 import org.springframework.core.env.PropertySource;
 import org.springframework.util.DigestUtils;
 
@@ -50,7 +46,7 @@ final class Snapshot {
   /** Parses and checks the keys. `earlier`, which may be null, reveals files that became empty. */
   Snapshot(Imports imports, View view, View earlier) throws IOException {
     this.view = view;
-    for (ImportLocation location : imports.locations()) {
+    for (ImportLocation location : imports.locations) {
       var files = location.read(view, imports.profiles());
       location.checkFound(files, view);
       var old = earlierFiles(location, imports, Objects.requireNonNullElse(earlier, view));
@@ -62,7 +58,7 @@ final class Snapshot {
         }
         for (PropertySource<?> document : files.get(key)) {
           checkOnlyForApplication(key, document);
-          if (isActive(document, imports)) {
+          if (imports.isActive(document)) {
             active.add(0, document);
             collectBadLevels(key, document, badLevels);
           }
@@ -167,15 +163,5 @@ final class Snapshot {
     return file.stream()
         .flatMap(Snapshot::namesOf)
         .allMatch(name -> name.matches("document(\\[.*)?"));
-  }
-
-  private static boolean isActive(PropertySource<?> document, Imports imports) {
-    Binder binder = new Binder(ConfigurationPropertySources.from(document));
-    String activate = "spring.config.activate.";
-    String[] profiles = binder.bind(activate + "on-profile", String[].class).orElse(new String[0]);
-    CloudPlatform platform = imports.platform();
-    return (profiles.length == 0 || Profiles.of(profiles).matches(imports.profiles()::contains))
-        && binder.bind(activate + "on-cloud-platform", CloudPlatform.class).orElse(platform)
-            == platform;
   }
 }

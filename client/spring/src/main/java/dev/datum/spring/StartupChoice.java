@@ -62,6 +62,11 @@ final class StartupChoice {
     alternative = differ ? avoidsNewest ? newest : saved : null;
   }
 
+  /** False if the application has started without the cluster and without a cache file. */
+  boolean isFromDatum() {
+    return preferred.view != null;
+  }
+
   boolean wasRefused(Snapshot snapshot) {
     return refused.matches(snapshot);
   }
@@ -76,7 +81,7 @@ final class StartupChoice {
   /** Marks the chosen snapshot as failed, or clears the marker unless this run has failed. */
   synchronized void recordStart(boolean works) {
     hasFailed |= !works;
-    if (preferred.view != null) {
+    if (isFromDatum()) {
       failed.set(hasFailed ? preferred : null);
     }
   }
