@@ -48,7 +48,7 @@ final class ChangeApplier {
     factory = (DefaultListableBeanFactory) context.getBeanFactory();
     this.context = context;
     this.reads = reads;
-    conditions = new ConditionChecker(context, reads);
+    conditions = new ConditionChecker(context, reads, reads.live());
     beans = new PropertiesBeans(factory, reads);
     report = new RestartReport(factory, reads, beans);
     injections = new InjectionChecker(factory, reads, beans);
@@ -166,7 +166,7 @@ final class ChangeApplier {
   }
 
   SortedSet<String> needsRestart() {
-    SortedSet<String> stale = report.find(selector.excluded(), atStart);
+    SortedSet<String> stale = report.find(selector.excluded, atStart);
     stale.addAll(logLevels.unrestorable());
     stale.addAll(evictor.missedByRunningCalls());
     return stale;
@@ -299,7 +299,7 @@ final class ChangeApplier {
             // The next lookup recreates the bean, but Spring does not always announce that
             // creation.
             factory.destroySingleton(name);
-            reads.createdWith().put(name, snapshot);
+            reads.createdWith.put(name, snapshot);
           }
         });
   }

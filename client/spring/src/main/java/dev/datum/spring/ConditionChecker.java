@@ -31,19 +31,11 @@ import org.springframework.util.ClassUtils;
 /**
  * Finds the beans that a change disables, such as through {@code @ConditionalOnProperty}. A fresh
  * start would not create these beans, so they must not refuse the change.
+ *
+ * @param atStart the snapshot with which Spring has evaluated the conditions
  */
-final class ConditionChecker implements ConditionContext {
-  private final ConfigurableApplicationContext context;
-  private final ReadTracker reads;
-  // Spring has evaluated the conditions with this snapshot.
-  private final Snapshot atStart;
-
-  ConditionChecker(ConfigurableApplicationContext context, ReadTracker reads) {
-    this.context = context;
-    this.reads = reads;
-    atStart = reads.live();
-  }
-
+record ConditionChecker(ConfigurableApplicationContext context, ReadTracker reads, Snapshot atStart)
+    implements ConditionContext {
   Set<String> disabledBy(Snapshot next) {
     Set<String> disabled = new HashSet<>();
     List<String> all = List.of(getBeanFactory().getBeanDefinitionNames());

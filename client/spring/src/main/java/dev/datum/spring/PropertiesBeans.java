@@ -118,7 +118,7 @@ final class PropertiesBeans {
 
   /** Returns the classes of all created beans, not only of the properties beans. */
   Stream<Class<?>> createdTypes() {
-    return reads.createdWith().keySet().stream()
+    return reads.createdWith.keySet().stream()
         .filter(factory::containsBeanDefinition)
         .filter(name -> factory.containsSingleton(name) || factory.getType(name) != null)
         .map(this::typeOf);
@@ -143,7 +143,7 @@ final class PropertiesBeans {
     CreationAnalysis analysis = analysisOf(name);
     boolean isPlain = !analysis.hasFactoryMethod() && analysis.hasDefaultConstructor();
     boolean usesTrialBean = usesTrialBean(name);
-    Object instance = bindIfPossible(name, next, reads.createdWith().getOrDefault(name, from));
+    Object instance = bindIfPossible(name, next, reads.createdWith.getOrDefault(name, from));
     Object forSettings = definition(name).getFactoryMethodName() == null ? instance : null;
     boolean hasOnlyStatics =
         !definition(name).isSingleton() && !analysis.staticDefaults.fields().isEmpty();

@@ -42,10 +42,10 @@ final class ReadTracker {
   private static final String WRAPPERS =
       "(java|dev\\.datum\\.spring|com\\.ulisesbocchio)\\..*|.*\\.MapPropertySource";
 
+  // The snapshot that was live when each reader was created.
+  final Map<String, Snapshot> createdWith = new ConcurrentHashMap<>();
   private final ThreadLocal<Deque<Frame>> frames = new ThreadLocal<>();
   private final Map<String, Set<ConfigurationPropertyName>> names = new ConcurrentHashMap<>();
-  // The snapshot that was live when each reader was created.
-  private final Map<String, Snapshot> createdWith = new ConcurrentHashMap<>();
   // When each property was last read outside any reader. recordFinishedReader() needs the times.
   private final Map<String, Long> readAtMs = new ConcurrentHashMap<>();
   private final Set<String> prototypes = ConcurrentHashMap.newKeySet();
@@ -186,10 +186,6 @@ final class ReadTracker {
     } finally {
       isRunning.set(false);
     }
-  }
-
-  Map<String, Snapshot> createdWith() {
-    return createdWith;
   }
 
   /** Returns the properties that the reader has read, by their own name or a parent's name. */

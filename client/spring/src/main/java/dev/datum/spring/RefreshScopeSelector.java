@@ -19,13 +19,13 @@ import org.springframework.core.env.Environment;
 
 /** Selects the beans with @RefreshScope that a change affects and that can be recreated safely. */
 final class RefreshScopeSelector {
+  // The beans that keep their instance, so that their changed properties need a restart.
+  final Set<String> excluded = new HashSet<>();
   private final DefaultListableBeanFactory factory;
   private final ReadTracker reads;
   private final PropertiesBeans beans;
   // A copy of the dependencies, because Spring forgets a bean's dependents when it is destroyed.
   private final Map<String, Set<String>> dependencies = new HashMap<>();
-  // The beans that keep their instance, so that their changed properties need a restart.
-  private final Set<String> excluded = new HashSet<>();
   private final Set<String> excludedUntilRestart = new HashSet<>();
 
   RefreshScopeSelector(
@@ -39,10 +39,6 @@ final class RefreshScopeSelector {
   void excludeUntilRestart(Set<String> missed) {
     excludedUntilRestart.addAll(missed);
     excluded.addAll(missed);
-  }
-
-  Set<String> excluded() {
-    return excluded;
   }
 
   /**
@@ -104,7 +100,7 @@ final class RefreshScopeSelector {
   }
 
   private Stream<String> singletons() {
-    return reads.createdWith().keySet().stream()
+    return reads.createdWith.keySet().stream()
         .filter(bean -> factory.containsBeanDefinition(bean) && factory.containsSingleton(bean));
   }
 

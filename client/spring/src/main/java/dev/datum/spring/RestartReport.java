@@ -39,7 +39,7 @@ final class RestartReport {
 
   /** Records a complete update, unless the bean still lacks values from an earlier change. */
   void recordUpdate(String bean, Snapshot before, Snapshot after) {
-    Snapshot last = updated.getOrDefault(bean, reads.createdWith().getOrDefault(bean, before));
+    Snapshot last = updated.getOrDefault(bean, reads.createdWith.getOrDefault(bean, before));
     if (reads.readByBinding(bean, before.changesSince(last)).isEmpty()) {
       updated.put(bean, after);
     }
@@ -65,7 +65,7 @@ final class RestartReport {
     SortedSet<String> stale = new TreeSet<>(untilRestart);
     Map<Snapshot, List<String>> singletons = new IdentityHashMap<>();
     Map<Snapshot, Set<String>> changes = new IdentityHashMap<>();
-    for (var creation : reads.createdWith().entrySet()) {
+    for (var creation : reads.createdWith.entrySet()) {
       String reader = creation.getKey();
       Snapshot original = creation.getValue();
       Set<String> changed = changes.computeIfAbsent(original, reads.live()::changesSince);
@@ -138,7 +138,7 @@ final class RestartReport {
       CopyFinder fromIntermediary = new CopyFinder(factory, beans, bean);
       Stream.concat(
               singletons.stream().filter(one -> !fromIntermediary.copiedBy(one).isEmpty()),
-              reads.createdWith().keySet().stream()
+              reads.createdWith.keySet().stream()
                   .filter(one -> holdsPrototype(one, bean, original)))
           .forEach(one -> add(affected, one + " through " + bean, to));
     }
@@ -146,14 +146,14 @@ final class RestartReport {
 
   private boolean holdsPrototype(String reader, String prototype, Snapshot original) {
     return (!factory.containsBeanDefinition(reader) || factory.containsSingleton(reader))
-        && reads.createdWith().get(reader) == original
+        && reads.createdWith.get(reader) == original
         && reads.hasObtained(reader, prototype);
   }
 
   /** Returns the non-singleton beans that copy from the source, and so may pass its values on. */
   private Set<String> intermediariesOf(String source, Set<String> found) {
     CopyFinder copies = new CopyFinder(factory, beans, source);
-    for (String bean : reads.createdWith().keySet()) {
+    for (String bean : reads.createdWith.keySet()) {
       if (factory.containsBeanDefinition(bean)
           && !beans.definition(bean).isSingleton()
           && !bean.equals(source)
