@@ -88,15 +88,9 @@ final class Snapshot {
   SortedSet<String> changesSince(Snapshot before) {
     SortedSet<String> names = new TreeSet<>();
     if (before != this) {
-      byLocation.forEach(
-          (sourceName, propertiesOf) ->
-              propertiesOf.addDifferences(before.propertiesOf(sourceName), names));
-      before.byLocation.forEach(
-          (sourceName, propertiesOf) ->
-              propertiesOf.addDifferences(propertiesOf(sourceName), names));
-      byLocation.forEach(
-          (sourceName, propertiesOf) ->
-              propertiesOf.addReordered(before.propertiesOf(sourceName), names));
+      byLocation.forEach((source, now) -> now.addDifferences(before.propertiesOf(source), names));
+      before.byLocation.forEach((source, old) -> old.addDifferences(propertiesOf(source), names));
+      byLocation.forEach((source, now) -> now.addReordered(before.propertiesOf(source), names));
     }
     return names;
   }
@@ -104,18 +98,14 @@ final class Snapshot {
   /** Returns the property's value in each import that has the property. */
   Stream<String> valuesOf(String name) {
     return byLocation.values().stream()
-        .map(propertiesOf -> propertiesOf.values.get(name))
+        .map(properties -> properties.values.get(name))
         .filter(Objects::nonNull)
         .map(Object::toString);
   }
 
   /** Returns a digest that is equal for snapshots with the same properties in the same order. */
   String digest() {
-    String all =
-        byLocation.values().stream()
-            .map(propertiesOf -> propertiesOf.documents)
-            .toList()
-            .toString();
+    String all = byLocation.values().stream().map(one -> one.documents).toList().toString();
     return DigestUtils.md5DigestAsHex(all.getBytes(StandardCharsets.UTF_8));
   }
 
