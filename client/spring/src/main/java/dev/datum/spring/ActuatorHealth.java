@@ -15,7 +15,7 @@ record ActuatorHealth(ApplicationContext context) {
       List.of("actuate.health.", "health.actuate.endpoint.", "health.contributor.");
 
   /** Returns the status of each component that makes the application unhealthy, by name. */
-  Map<String, String> unhealthy() {
+  Map<String, Object> unhealthy() {
     Map<String, Object> statuses = new TreeMap<>();
     Map<String, Object> endpoints = beans("HealthEndpoint");
     for (Object endpoint : endpoints.values()) {
@@ -31,10 +31,8 @@ record ActuatorHealth(ApplicationContext context) {
       beans("ReactiveHealthContributor")
           .forEach((name, it) -> add(name, it, "health().block()", statuses));
     }
-    Map<String, String> unhealthy = new TreeMap<>();
     statuses.values().removeIf(status -> !isUnhealthy(status));
-    statuses.forEach((name, status) -> unhealthy.put(name, status.toString()));
-    return unhealthy;
+    return statuses;
   }
 
   private static void add(String name, Object contributor, String call, Map<String, Object> all) {

@@ -54,13 +54,11 @@ final class RolloutHealthCheck implements HealthCheck {
 
   @Override
   public void check() throws InterruptedException {
-    Map<String, String> unhealthy = new TreeMap<>();
     // The flags are read first, because the start may end while the actuator is answering.
     final boolean isLive = wasLive;
     final boolean isReady = wasReady;
-    if (isLive && !isClosing) {
-      unhealthy.putAll(new ActuatorHealth(context).unhealthy());
-    }
+    Map<String, Object> unhealthy =
+        isLive && !isClosing ? new ActuatorHealth(context).unhealthy() : new TreeMap<>();
     isStarting =
         !isLive || !isReady && unhealthy.keySet().removeIf(it -> it.startsWith("readinessState"));
     if (isBroken) {
