@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.SpringApplication;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
@@ -31,16 +32,12 @@ final class CipherValues {
     if (!(environment.getPropertySources().get(SOURCE) instanceof MapPropertySource source)) {
       return List.of();
     }
-    var names =
-        Stream.of(source.getPropertyNames())
-            .map(RestartReport::withoutIndex)
-            .map(ImportedProperties::relaxed)
-            .toList();
-    return properties.stream()
-        .filter(
-            property ->
-                names.contains(ImportedProperties.relaxed(RestartReport.withoutIndex(property))))
-        .toList();
+    var names = Stream.of(source.getPropertyNames()).map(CipherValues::wholeName).toList();
+    return properties.stream().filter(property -> names.contains(wholeName(property))).toList();
+  }
+
+  private static ConfigurationPropertyName wholeName(String property) {
+    return ImportedProperties.relaxed(RestartReport.withoutIndex(property));
   }
 
   /** Maps each cipher to its plain text, or throws as a start would. Call it during a trial. */
