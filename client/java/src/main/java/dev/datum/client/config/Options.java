@@ -4,8 +4,11 @@ package dev.datum.client.config;
 
 import dev.datum.client.applicationspb.ReportRequest;
 import io.grpc.ChannelCredentials;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.System.Logger.Level;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -17,6 +20,8 @@ import java.util.function.Consumer;
 /** The settings of a {@link Config}. They must not change after {@link Config#open}. */
 public final class Options {
   // The jar relocates gRPC in all classes but this one and OwnGrpc, which use the application's.
+
+  private static final int TOKEN_BYTES_MAX = 32 << 10;
 
   final List<String> endpoints;
   final String prefix;
@@ -135,9 +140,22 @@ public final class Options {
    * @throws IOException if the file has no token now
    */
   public Options tokenFile(Path file) throws IOException {
-    TokenFile.read(file);
+    readToken(file);
     tokenFile = file;
     return this;
+  }
+
+  /** No error shows any part of the token. */
+  static String readToken(Path file) throws IOException {
+    try (InputStream input = new FileInputStream(file.toFile())) {
+      byte[] content = input.readNBytes(TOKEN_BYTES_MAX + 1);
+      String text = new String(content, StandardCharsets.UTF_8);
+      String token = text.replaceFirst("^\\x{FEFF}", "").strip();
+      if (content.length > TOKEN_BYTES_MAX || !token.matches("\\p{Graph}+")) {
+        throw new IOException(file + " must have one token of up to " + TOKEN_BYTES_MAX + " bytes");
+      }
+      return token;
+    }
   }
 
   /** A member that is silent for this time is left for the next one. The default is 5 s. */

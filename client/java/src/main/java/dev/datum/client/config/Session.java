@@ -80,7 +80,7 @@ final class Session implements AutoCloseable {
   Session(Options options, String endpoint, Duration patience) throws IOException {
     this.options = options;
     patienceMs = patience.toMillis();
-    fileToken = options.tokenFile == null ? null : TokenFile.read(options.tokenFile);
+    fileToken = options.tokenFile == null ? null : Options.readToken(options.tokenFile);
     channel = connect(endpoint);
   }
 
