@@ -24,7 +24,7 @@ import java.util.function.Consumer;
  * Makes calls with the application's gRPC, which alone understands the application's credentials.
  * The jar does not relocate gRPC in this class, so its users see only types of the JDK.
  */
-final class OwnGrpc {
+record OwnGrpc(ChannelCredentials credentials) {
   private static final class Bytes implements MethodDescriptor.Marshaller<byte[]> {
     @Override
     public InputStream stream(byte[] message) {
@@ -121,11 +121,5 @@ final class OwnGrpc {
     void cancel(String text, Throwable cause) {
       call.cancel(text, cause);
     }
-  }
-
-  private final ChannelCredentials credentials;
-
-  OwnGrpc(ChannelCredentials credentials) {
-    this.credentials = credentials;
   }
 }

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
  * Reads the format .properties. The application's type decides where a dot divides a key: "db.url"
  * fills a nested record, but stays whole in a map of strings. Jackson's module always divides.
  */
-final class PropertyFiles {
+record PropertyFiles(Flaws flaws) {
   // As in Spring, this line begins a new document.
   private static final Pattern SEPARATOR = Pattern.compile("(?m)^[#!]---[ \\t]*$");
   private static final Pattern STEP = Pattern.compile("\\.([^.\\[]*)|\\[([^\\]]*)]?");
@@ -31,12 +31,6 @@ final class PropertyFiles {
 
   /** A key, split into the name and type of the part that it belongs to, and the rest. */
   private record KeySplit(String name, JavaType type, String rest) {}
-
-  private final Flaws flaws;
-
-  PropertyFiles(Flaws flaws) {
-    this.flaws = flaws;
-  }
 
   /** Returns the documents that are not empty, or else one that is. */
   List<String> asJson(String text, JavaType type, boolean takesSeveral) throws IOException {
