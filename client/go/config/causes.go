@@ -2,7 +2,10 @@
 
 package config
 
-import "regexp"
+import (
+	"fmt"
+	"regexp"
+)
 
 const causesMax = 100
 
@@ -22,4 +25,13 @@ func (c causes) isNew(endpoint string, err error) bool {
 	}
 	c[cause] = true
 	return true
+}
+
+// reportOnce returns the error with its endpoint.
+func (c causes) reportOnce(config *Config, endpoint string, err error) error {
+	err = fmt.Errorf("config: %s: %w", endpoint, err)
+	if c.isNew(endpoint, err) {
+		config.report(err)
+	}
+	return err
 }

@@ -82,7 +82,7 @@ func (f *follower) fail(endpoint string, err error) {
 	f.round.asked++
 	if errors.Is(err, errStandby) {
 		f.round.standby = endpoint
-	} else if err = f.reportOnce(endpoint, err); isRefusal(err) {
+	} else if err = f.told.reportOnce(f.config, endpoint, err); isRefusal(err) {
 		// A refused login counts only after all endpoints were asked: a standby or a fenced cluster
 		// may have outdated users.
 		f.round.refusal = err
@@ -95,15 +95,6 @@ func (f *follower) fail(endpoint string, err error) {
 	if f.failures >= members && !f.mayFallBack() {
 		f.tell(cmp.Or(f.round.refusal, err))
 	}
-}
-
-// reportOnce returns the error with its endpoint.
-func (f *follower) reportOnce(endpoint string, err error) error {
-	err = fmt.Errorf("config: %s: %w", endpoint, err)
-	if f.told.isNew(endpoint, err) {
-		f.config.report(err)
-	}
-	return err
 }
 
 func (f *follower) mayFallBack() bool {
@@ -123,13 +114,13 @@ func (f *follower) fallBack(life context.Context) int {
 	f.round = round{}
 	probers := startProbers(life, f.config, f.patience(), f.told)
 	for probers.search.Err() == nil {
-		f.reportOnce(standby, errors.New("no cluster in charge answers, so this standby is used"))
+		f.told.reportOnce(f.config, standby, errors.New("no cluster in charge answers, so this standby is used"))
 		err := inSession(probers.search, &f.config.options, standby, f.patience(), f.followStandby)
 		if probers.search.Err() != nil {
 			break
 		}
 		f.failures++
-		f.tell(f.reportOnce(standby, err))
+		f.tell(f.told.reportOnce(f.config, standby, err))
 		select {
 		case standby = <-probers.standbys:
 		case <-probers.search.Done():
@@ -157,10 +148,7 @@ func (f *follower) follow(s *session) error {
 		if isFirst {
 			f.config.running.Go(func() { f.keepReporting(s) })
 		}
-		if err = f.load(s, revision); err == nil {
-			err = f.watch(s)
-		}
-		if !errors.Is(err, rpctypes.ErrCompacted) {
+		if err := f.loadAndWatch(s, revision); !errors.Is(err, rpctypes.ErrCompacted) {
 			return err
 		}
 	}
@@ -179,10 +167,7 @@ func (f *follower) followStandby(s *session) error {
 			s.unwatched(func() { rest(s.ctx) })
 			continue
 		}
-		if err = f.load(s, revision); err == nil {
-			err = f.watch(s)
-		}
-		if !errors.Is(err, rpctypes.ErrCompacted) {
+		if err := f.loadAndWatch(s, revision); !errors.Is(err, rpctypes.ErrCompacted) {
 			return err
 		}
 	}
@@ -244,7 +229,10 @@ func (f *follower) load(s *session, revision int64) error {
 	return nil
 }
 
-func (f *follower) watch(s *session) error {
+func (f *follower) loadAndWatch(s *session, revision int64) error {
+	if err := f.load(s, revision); err != nil {
+		return err
+	}
 	// A watch that begins after the newest revision gets no progress. So this one repeats a revision.
 	for response := range s.watch(f.config.options.Prefix, f.config.stored.Load().revision) {
 		if err := response.Err(); err != nil {

@@ -5,7 +5,6 @@ package config
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"sync"
@@ -57,9 +56,7 @@ func (s *probers) awaitInCharge(endpoint string, patience time.Duration, told ca
 		if err == nil || s.search.Err() != nil {
 			return
 		}
-		if err = fmt.Errorf("config: %s: %w", endpoint, err); told.isNew(endpoint, err) {
-			s.config.report(err)
-		}
+		told.reportOnce(s.config, endpoint, err)
 		rest(s.search)
 	}
 }

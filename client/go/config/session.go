@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -90,7 +89,7 @@ func (s *session) get(key string, options ...clientv3.OpOption) (*clientv3.GetRe
 		if !isOverRequestLimit(err) || !s.waitsForLimit || tries == triesMax {
 			return response, err
 		}
-		s.unwatched(func() { pause(s.ctx, time.Second/2+rand.N(time.Second)) })
+		s.unwatched(func() { rest(s.ctx) })
 	}
 }
 
