@@ -70,9 +70,7 @@ final class Imports {
    */
   Imports ownerOf(ImportLocation location) {
     return RUNNING.stream()
-        .filter(
-            other ->
-                other.locations.contains(location) && SpringCloud.isCalling("context.refresh."))
+        .filter(other -> other.locations.contains(location) && SpringCloud.isRefreshing())
         .max(Comparator.comparing(other -> other.connection.equals(connection)))
         .orElse(this);
   }

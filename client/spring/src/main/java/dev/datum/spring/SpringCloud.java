@@ -22,9 +22,9 @@ final class SpringCloud {
 
   private SpringCloud() {}
 
-  /** True if a class in this subpackage of Spring Cloud is on the current thread's stack. */
-  static boolean isCalling(String subpackage) {
-    String prefix = PACKAGE + subpackage;
+  /** True if Spring Cloud's own refresh is on the current thread's stack. */
+  static boolean isRefreshing() {
+    String prefix = PACKAGE + "context.refresh.";
     return StackWalker.getInstance()
         .walk(all -> all.anyMatch(caller -> caller.getClassName().startsWith(prefix)));
   }
