@@ -49,7 +49,7 @@ func TestScalingDownWithoutTheHookKeepsTheQuorum(t *testing.T) {
 				s.Size = 3
 				s.Start(2)
 				s.Whole()
-				if aside := s.Files("p2.datum/set-aside-*"); len(aside) > 0 || strings.Contains(s.Pods[2].Log(), "set-aside-") {
+				if aside := s.Files("p2.datum/set-aside-*"); len(aside) > 0 || strings.Contains(s.Pods[2].Log(), "set aside") {
 					t.Fatal("p2 had to join again")
 				}
 				s.Size = 5
