@@ -86,16 +86,16 @@ def connect(address, user):
 
 
 def expire_token(endpoint):
-    """This client never logs in again. So its user must see each effect of an expired token."""
+    """This client never logs in again. Its calls fail after the expiry, but its watches go on."""
     client = connect(endpoint, "app")
     events = watch_key(client, "etcd3/expiry")
     time.sleep(7)
     assert_put_fails(client, grpc.StatusCode.UNAUTHENTICATED)
     connect(endpoint, "app").put("etcd3/expiry", "1")
     assert events.get(timeout=30).events[0].value == b"1", "a watch outlives its token"
-    refused = watch_key(client, "etcd3/another")
-    for ended in (refused, events):
-        assert ended.get(timeout=30).code() == grpc.StatusCode.UNAUTHENTICATED
+    second = watch_key(client, "etcd3/another")
+    connect(endpoint, "app").put("etcd3/another", "2")
+    assert second.get(timeout=30).events[0].value == b"2", "an open stream serves a new watch"
 
 
 def restart_member(endpoint):

@@ -113,7 +113,7 @@ func TestALearnerWithoutRoomForTwoStatesCatchesUpAndRaisesNoAlarm(t *testing.T) 
 	must.Succeed(t, disk.WaitForSpare())
 	must.Succeed(t, disk.Empty())
 	must.Succeed(t, disk.Fill(10<<20))
-	learner.AwaitLog(t, "this learner ends when it is full")
+	learner.AwaitLog(t, "disk nearly full")
 	for range 50 {
 		must.Succeed(t, store.replaceOne(t.Context()))
 	}
