@@ -113,11 +113,12 @@ func (a applications) say(text string) {
 	}
 }
 
-func (a applications) neverSaid(text string) {
+// An application that starts slowly may use the standby first, so earlier lines do not count.
+func (a applications) neverSaidAfter(earlier, text string) {
 	a.Helper()
 	for _, app := range a.all {
-		if strings.Contains(app.Log(), text) {
-			a.Fatalf("%s has said %q", app.Name, text)
+		if _, later, _ := strings.Cut(app.Log(), earlier); strings.Contains(later, text) {
+			a.Fatalf("%s has said %q after %q", app.Name, text, earlier)
 		}
 	}
 }

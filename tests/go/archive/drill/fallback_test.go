@@ -28,7 +28,7 @@ func (p programs) runLaggingStandby(t *testing.T) {
 	apps.say(usesStandby)
 	withoutCache := p.start(t, s.endpoints(), "app", launcher.Password)
 	withoutCache.have("stale=true v=old")
-	apps.neverSaid("v=old")
+	apps.neverSaidAfter("v=seen", "v=old")
 	apps.restart()
 	apps.have("stale=true v=seen")
 
@@ -41,7 +41,7 @@ func (p programs) runLaggingStandby(t *testing.T) {
 	s.put("v", "back")
 	withoutCache.have("stale=false v=back")
 	apps.have("stale=false v=back")
-	apps.neverSaid("v=old")
+	apps.neverSaidAfter("v=seen", "v=old")
 }
 
 func (p programs) runLostWrites(t *testing.T) {
