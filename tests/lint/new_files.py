@@ -159,7 +159,7 @@ def run_npm_tool(root: Path, paths: list[str], tool: str, *arguments: str) -> st
         for path in paths:
             (work / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(root / path, work / path)
-        for name in ("package.json", "eslint.config.js", "../../../.prettierrc"):
+        for name in ("package.json", "eslint.config.js", "../../../../.prettierrc"):
             shutil.copy(WEB / name, work)
         options = json.loads((WEB / "tsconfig.json").read_text())["compilerOptions"]
         settings = {"compilerOptions": options, "files": paths}
