@@ -236,8 +236,8 @@ absl::Status Storage::StartMember() {
     start.shown = shown->position();
     // Before the replay removes entries from the tail.
     RETURN_IF_ERROR(RaiseFormatFor(start.tail));
-    raft::ReplayShown(machine.get(), &start);
   }
+  Replay();
   datum::start::Notes segments;
   NoteSegments(directory->path(), identity().data_dir_uuid(), &segments);
   NoteOwner(&files, *directory, *promises, segments.SerializeAsString());
@@ -251,6 +251,18 @@ absl::Status Storage::StartMember() {
       start.hard_state.abstaining ? " abstaining=true" : "",
       start.state_lost ? " state_lost=true" : "");
   return absl::OkStatus();
+}
+
+void Storage::Replay() {
+  // A lost state has no leases.
+  opened_leases = {machine->Leases().value_or(store::LeaseTtls()), machine->applied(), {}};
+  machine->set_on_commit([this](std::span<const store::WriteOperation> batch, const auto&) {
+    store::ForEachLeaseChange(
+        batch, [this](const auto& change) { opened_leases.replayed.push_back(change); });
+  });
+  raft::ReplayShown(machine.get(), &start);
+  machine->set_on_commit(nullptr);
+  if (machine->lost()) opened_leases = {};
 }
 
 absl::StatusOr<base::Format> Storage::Checkpoint(const std::string& copy) const {

@@ -24,6 +24,7 @@
 #include "server/disk/shown_file.h"
 #include "server/members/peer_book.h"
 #include "server/replica/membership.h"
+#include "store/kv/lease.h"
 #include "store/kv_machine.h"
 #include "store/log/member_start.h"
 #include "store/log/promises.h"
@@ -37,6 +38,13 @@ Config ConfigOfFirstStart(const Config& config, const datum::disk::Identity& dir
 
 // False if a change of users or rights may be in the log, but not yet in the state.
 bool KnowsRights(const raft::NodeStart& start);
+
+// The leases of the state as it was opened, and how the start's replay of the log has changed them.
+struct OpenedLeases {
+  store::LeaseTtls ttls;
+  raft::LogPosition applied;
+  std::vector<store::LeaseChange> replayed;
+};
 
 struct Storage {
   std::unique_ptr<DataDir> directory;
@@ -55,6 +63,7 @@ struct Storage {
   std::vector<std::string> peer_urls;
   // The data that the node starts with.
   raft::NodeStart start;
+  OpenedLeases opened_leases;
   // A summary of the data, for one log line.
   std::string found;
   // This boot has formed the cluster, or is the first one that runs on a restored directory.
@@ -97,6 +106,7 @@ struct Storage {
   absl::Status OpenState();
   // Opens the log and fills `start`.
   absl::Status StartMember();
+  void Replay();
 
   Config config_;
   store::KvMachineOptions machine_options_;

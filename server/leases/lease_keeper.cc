@@ -70,9 +70,13 @@ void LeaseKeeper::OnCommit(std::span<const store::WriteOperation> batch,
   std::vector<store::LeaseChange> changes;
   store::ForEachLeaseChange(batch,
                             [&](const store::LeaseChange& change) { changes.push_back(change); });
+  Apply(changes, numbers.applied);
+}
+
+void LeaseKeeper::Apply(std::span<const store::LeaseChange> changes, raft::LogPosition applied) {
   std::lock_guard lock(mutex_);
-  const bool new_term = numbers.applied.term != applied_.term;
-  applied_ = numbers.applied;
+  const bool new_term = applied.term != applied_.term;
+  applied_ = applied;
   const base::TimePoint now = parts_.clock->Now();
   for (const store::LeaseChange& change : changes) book_.Apply(change, now);
   if (book_.remembers() && applied_.index >= remembered_to_) {

@@ -68,6 +68,8 @@ class LeaseKeeper final : public LeaseClock {
   void Load(const store::LeaseTtls& leases, raft::LogPosition applied);
   // Threads: the apply thread.
   void OnCommit(std::span<const store::WriteOperation> batch, const store::AppliedRecord& numbers);
+  // The same for changes that the start has applied after `Load`'s state, up to `applied`.
+  void Apply(std::span<const store::LeaseChange> changes, raft::LogPosition applied);
   // Must be called when role, term or leader has changed.
   void Wake();
 

@@ -159,7 +159,8 @@ void LocalMember::FollowState() {
   storage->machine->set_on_installed([this] {
     storage->RemoveOtherStates();
     if (trail.Follow(storage->machine->applied(), storage->machine->revision())) keeper.OnNews();
-    LoadLeases();
+    leases.Load(storage->machine->Leases().value_or(store::LeaseTtls()),
+                storage->machine->applied());
     for (const Observer& observer : observers_) observer.on_installed();
   });
   // The lease file of an abstaining member is removed, because acknowledged renewals may be missing
@@ -169,14 +170,12 @@ void LocalMember::FollowState() {
     if (!removed.ok())
       LOG(FATAL) << "outdated lease renewals not removed error=" << base::Quoted(removed.message());
   }
-  LoadLeases();
+  // The keeper ignores a lease file that is older than the loaded state. After a kill, that would
+  // hold for the replayed state, and each lease would get its whole TTL again.
+  const OpenedLeases opened = std::move(storage->opened_leases);
+  leases.Load(opened.ttls, opened.applied);
+  leases.Apply(opened.replayed, storage->machine->applied());
   metrics.Measure(storage->machine.get());
-}
-
-void LocalMember::LoadLeases() {
-  const absl::StatusOr<store::LeaseTtls> ttls = storage->machine->Leases();
-  // A lost state has no leases. The state that replaces it is loaded when it is installed.
-  leases.Load(ttls.ok() ? *ttls : store::LeaseTtls(), storage->machine->applied());
 }
 
 void LocalMember::ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner) {

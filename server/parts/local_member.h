@@ -127,7 +127,6 @@ class LocalMember {
   void OnStatus(const raft::NodeStatus& status);
   void EndBecause(const std::string& why);
   void FollowState();
-  void LoadLeases();
   void ReportCommitted(uint64_t peer, const store::Trail& theirs, bool is_learner);
   // These two run before entries or a snapshot are written. They keep the format of the data
   // directory ahead of the data in it.

@@ -89,6 +89,8 @@ func TestTheRemainingTimeSurvivesARestartOfAll(t *testing.T) {
 			for i := 0; i < 2; i++ {
 				// An acknowledged renewal survives, even if the members end directly after it.
 				must.Return[*clientv3.LeaseKeepAliveResponse](t)(client.KeepAliveOnce(ctx, renewed))
+				// This write is newer than the members' lease files.
+				must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "busy", ""))
 				restart(t, cluster, how.end)
 			}
 			left := must.Return[*clientv3.LeaseTimeToLiveResponse](t)(client.TimeToLive(ctx, silent)).TTL
