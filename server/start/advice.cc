@@ -119,7 +119,7 @@ Step StepOf(const Words& hosts, Step::Kind kind, const Words& words) {
   return step;
 }
 
-Way WayOf(std::string condition, const std::vector<Step>& steps, std::string cost) {
+Way WayOf(const std::string& condition, const std::vector<Step>& steps, const std::string& cost) {
   Way way;
   way.set_condition(base::Printable(condition));
   way.mutable_steps()->Assign(steps.begin(), steps.end());

@@ -27,7 +27,8 @@ inline constexpr char kNoCost[] = "none";
 
 Step StepOf(const Words& hosts, Step::Kind kind, const Words& words = {});
 Step ByHand(const Words& hosts, const std::string& what);
-Way WayOf(std::string condition, const std::vector<Step>& steps, std::string cost = kNoCost);
+Way WayOf(const std::string& condition, const std::vector<Step>& steps,
+          const std::string& cost = kNoCost);
 
 // Only these two functions make kWait and kRefuse. Both leave out ways without steps.
 Decision Waiting(std::string event, Reason reason, const std::string& cause,

@@ -14,7 +14,12 @@ import {
 } from "../../server/features/console/web/src/data/bytes";
 import { readArchive } from "../../server/features/console/web/src/data/archive";
 import { ignoredBy } from "../../server/features/console/web/src/data/ignored";
-import { covers, oneKey, prefixOf, withPrefix } from "../../server/features/console/web/src/data/range";
+import {
+  covers,
+  oneKey,
+  prefixOf,
+  withPrefix,
+} from "../../server/features/console/web/src/data/range";
 import { editorText, merge, valueOf } from "../../server/features/console/web/src/data/text";
 import { CHINESE } from "../../server/features/console/web/src/language/chinese";
 

@@ -100,7 +100,9 @@ def clang_tidy(root: Path, paths: list[str]) -> str:
 
 def ruff(root: Path, paths: list[str]) -> str:
     program = from_pypi("ruff", RUFF_VERSION) / "bin" / "ruff"
-    return complaint(run(root, program, "check", "--no-cache", "--line-length=100", *paths))
+    # Without src=[], ruff takes a script's module `api` for the folder api/, and sorts it apart.
+    options = ["--no-cache", "--line-length=100", "--config=src=[]"]
+    return complaint(run(root, program, "check", *options, *paths))
 
 
 def mypy(root: Path, paths: list[str]) -> str:

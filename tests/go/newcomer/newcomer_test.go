@@ -146,7 +146,7 @@ func TestTheBrowsersCertificateOfThreeHostsLetsAPersonLogIn(t *testing.T) {
 	t.Parallel()
 	home, page, ports := t.TempDir(), fileOf(t, "THREE_HOSTS"), onFreePorts(t, "CLIENT", "PEER")
 	block := func(pattern string) string {
-		return strings.ReplaceAll(regexp.MustCompile("(?s)("+pattern+".*?)```").FindStringSubmatch(page)[1], "10.0.0.", "127.0.0.")
+		return strings.ReplaceAll(regexp.MustCompile("(?s)(" + pattern + ".*?)```").FindStringSubmatch(page)[1], "10.0.0.", "127.0.0.")
 	}
 	rig.Shell(t, home, block("new_key="))
 	rig.Run(t, home, launcher.ServerBinary()+ports.Replace(" --listen-client-urls=https://CLIENT --listen-peer-urls=http://PEER")+
