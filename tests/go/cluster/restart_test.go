@@ -101,10 +101,11 @@ func TestAMemberThatCannotJoinSendsItsClientsToTheOthers(t *testing.T) {
 func TestAClientWithOneEndpointWaitsUntilItsMemberHasAQuorum(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
-	for _, member := range cluster.Members {
-		must.Succeed(t, member.Stop())
-	}
-	first := cluster.Member(0)
+	first, second := cluster.Member(0), cluster.Member(1)
+	must.Succeed(t, first.Stop())
+	must.Succeed(t, cluster.Member(2).Stop())
+	// On a busy machine, a start could take longer than the server lets a call wait.
+	must.Succeed(t, second.Pause())
 	must.Succeed(t, first.Launch())
 	first.AwaitLog(t, "no commits")
 	client := first.ClientFor(t)
@@ -117,7 +118,7 @@ func TestAClientWithOneEndpointWaitsUntilItsMemberHasAQuorum(t *testing.T) {
 		count, _ := first.Metric(`grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}`)
 		return count > 0
 	})
-	must.Succeed(t, cluster.Member(1).Launch())
+	must.Succeed(t, second.Resume())
 	must.Succeed(t, <-result)
 }
 
