@@ -262,8 +262,8 @@ void Adviser::AlignFlags(const std::string& token, Words* flags) const {
     flags->emplace_back("--force-new-cluster=false");
 }
 
-Way Adviser::Restoring(std::string condition, const std::string& from, const std::string& loses,
-                       const std::vector<Place>& more) const {
+Way Adviser::Restoring(const std::string& condition, const std::string& from,
+                       const std::string& loses, const std::vector<Place>& more) const {
   if (hosts_.empty()) return {};
   // Each process has a random number, so all hosts print the same id, and the id is new.
   uint64_t random = 0;
@@ -285,7 +285,7 @@ Way Adviser::Restoring(std::string condition, const std::string& from, const std
   Words names = NamesOf(hosts_);
   for (const Place& place : more) names.push_back(place.name());
   return WayOf(
-      std::move(condition),
+      condition,
       {facts_.flags.helm_release.empty() ? StepOf(names, Step::START, flags) : Helm(id, from)},
       absl::StrCat(
           loses, loses.empty() ? "" : ", and ",
@@ -407,7 +407,8 @@ std::vector<Step> Adviser::Adding(const Card& member, const Card& cluster, bool 
   return steps;
 }
 
-Way Adviser::Rejoining(std::string condition, const Cards& members, const Card* cluster) const {
+Way Adviser::Rejoining(const std::string& condition, const Cards& members,
+                       const Card* cluster) const {
   std::vector<Step> steps;
   Cards sorted = members;
   std::ranges::sort(sorted, {}, [](const Card* card) { return card->place().name(); });
@@ -427,7 +428,7 @@ Way Adviser::Rejoining(std::string condition, const Cards& members, const Card* 
       steps.push_back(StepOf({name}, Step::START, {"--initial-cluster-state=existing"}));
     }
   }
-  return WayOf(std::move(condition), steps,
+  return WayOf(condition, steps,
                absl::StrCat("any writes that only ", Listing(NamesOf(members)),
                             is_pod ? " had. To keep those, take a snapshot of the volumes first"
                                    : " had. The old files are set aside, not deleted"));

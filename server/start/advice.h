@@ -70,7 +70,7 @@ class Adviser {
 
   Way StartingSilent() const;
   // Restarts hosts() and `more` with a new restore id and the source `from`.
-  Way Restoring(std::string condition, const std::string& from, const std::string& loses,
+  Way Restoring(const std::string& condition, const std::string& from, const std::string& loses,
                 const std::vector<Place>& more = {}) const;
   // Restores the data of `keeper`, which may be a read replica or unlisted.
   Way Keeping(const Card& keeper, const std::string& loses) const;
@@ -83,7 +83,7 @@ class Adviser {
   Way Cancelling() const;
   // Sets the data of `members` aside, and adds them to `cluster`. If `cluster` is null, they join
   // the cluster that their flags name.
-  Way Rejoining(std::string condition, const Cards& members, const Card* cluster) const;
+  Way Rejoining(const std::string& condition, const Cards& members, const Card* cluster) const;
   // Runs `member add` for `member`, unless the leader adds it by itself, and then starts it.
   std::vector<Step> Adding(const Card& member, const Card& cluster, bool is_refused) const;
   Step Datumctl(const Card& cluster, const Words& arguments) const;

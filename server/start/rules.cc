@@ -49,10 +49,10 @@ std::optional<Decision> DecideStandby(const Facts& facts) {
   return Decision{.action = Action::kFollow, .why = "the server has --standby-of"};
 }
 
-Way Running(const Facts& facts, std::string condition, const Words& command, std::string cost) {
+Way Running(const Facts& facts, const std::string& condition, const Words& command,
+            const std::string& cost) {
   const Words here = {facts.flags.name};
-  return WayOf(std::move(condition), {StepOf(here, Step::RUN, command), StepOf(here, Step::START)},
-               std::move(cost));
+  return WayOf(condition, {StepOf(here, Step::RUN, command), StepOf(here, Step::START)}, cost);
 }
 
 Way BeginningEmpty(const Facts& facts) {
