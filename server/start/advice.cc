@@ -397,7 +397,7 @@ std::vector<Step> Adviser::Adding(const Card& member, const Card& cluster, bool 
     if (IsReadReplica(member)) add.emplace_back("--learner");
     steps.push_back(Datumctl(cluster, add));
   }
-  // With --auto-members, --initial-cluster decides who is a member, so the advice keeps that flag.
+  // With --auto-members, --initial-cluster defines the members, so the advice keeps that flag.
   Words flags = {"--initial-cluster-state=existing"};
   if (!member.follows_list() || !Lists(member, cluster.place()))
     flags.push_back(ListFlagOf(places));

@@ -62,7 +62,7 @@ class PolicyTable {
 
   // From now on, AddReview has an effect (kFormatOfReviews).
   void KeepReviews() { keeps_reviews_ = true; }
-  // Records who has reviewed `plan`, which is the newest revision. The oldest records make room.
+  // Records the review of `plan`, the newest revision. If the table is full, deletes old records.
   absl::Status AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
                          std::string_view message, int64_t time_ms);
 

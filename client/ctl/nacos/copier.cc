@@ -131,7 +131,7 @@ struct Copier : CopyTask {
   }
 
   // Gives an arriving instance the weight and offline switch that it had on the other side. Nacos
-  // does not say who has set a weight, so only a differing weight is overridden.
+  // does not report a weight's origin, so the copier overrides only a weight that differs.
   absl::Status Receive(const Instance& real) const {
     KnownAddress& address = Known(real);
     std::optional<double> weight;

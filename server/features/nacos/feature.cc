@@ -54,8 +54,8 @@ std::vector<std::string> TicketSecretsOf(const server::LocalMember& member) {
   return secrets;
 }
 
-// Clients are told half of a token's lifetime, because they log in again late, and one refusal
-// silences them for a minute.
+// The server announces half of a token's lifetime. Nacos's clients log in again late, and they
+// pause for a minute after one refusal.
 std::chrono::seconds TokenTtlOf(const server::Tokens* tokens) {
   if (tokens == nullptr) return std::chrono::minutes(1);
   return std::chrono::ceil<std::chrono::seconds>(tokens->lifetime() / 2);

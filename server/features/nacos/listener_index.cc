@@ -179,8 +179,8 @@ absl::Status ListenerIndex::Refresh(const store::View& view, Topic* topic) {
   const std::string md5_before(topic->Md5For({}));
   RETURN_IF_ERROR(topic->Read(view));
   const Topic::Versions& now = topic->versions;
-  // A client may have read a value that existed only between two reads of the index. So listeners
-  // are told unless the only change was one write of the same content.
+  // A client may have read a value that existed only between two reads of the index. So the index
+  // notifies listeners unless the only change was one write of the same content.
   if (now.created != 0 && now.created == before.created && now.timestamp <= before.timestamp + 1 &&
       now.newest_gray == before.newest_gray && now.grays == before.grays &&
       topic->Md5For({}) == md5_before) {

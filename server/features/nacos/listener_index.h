@@ -49,7 +49,7 @@ class Listener {
     std::string user_agent;
     Audience audience;
     std::shared_ptr<rpc::MemoryAccount> account;
-    // A long poll ends with its first answer, so it is told only if the md5 differs from its own.
+    // A long poll ends with its first answer, so the index answers only if the md5 differs.
     bool is_poll = false;
   };
 
