@@ -3,7 +3,6 @@
 #include "base/age/header.h"
 
 #include <algorithm>
-#include <span>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -55,10 +54,12 @@ bool IsArgument(const std::string& word) {
 }
 
 // Returns the stanzas for X25519. The others are for other readers.
-absl::StatusOr<std::vector<Stanza>> ParseStanzas(std::span<const std::string> lines) {
-  if (lines.empty()) return DamagedHeader();
+absl::StatusOr<std::vector<Stanza>> ParseStanzas(std::string_view header) {
+  const std::vector<std::string> lines =
+      absl::StrSplit(std::string(header.substr(0, header.find(kMacMark))), '\n');
+  if (lines.size() == 1) return DamagedHeader();
   std::vector<Stanza> stanzas;
-  for (auto line = lines.begin(); line != lines.end(); ++line) {
+  for (auto line = lines.begin() + 1; line != lines.end(); ++line) {
     const std::vector<std::string> words = absl::StrSplit(*line, ' ');
     if (words.size() < 2 || words[0] != "->" || !std::ranges::all_of(words, IsArgument)) {
       return DamagedHeader();
@@ -80,6 +81,8 @@ absl::StatusOr<std::vector<Stanza>> ParseStanzas(std::span<const std::string> li
       return DamagedHeader();
     }
     stanzas.push_back({KeyOf(share), body});
+    if (stanzas.size() > kStanzasMax)
+      return absl::DataLossError(absl::StrCat("it has more than ", kStanzasMax, " recipients"));
   }
   return stanzas;
 }
@@ -130,12 +133,15 @@ std::optional<size_t> HeaderSize(std::string_view bytes) {
 
 absl::StatusOr<std::string> OpenHeader(const std::vector<Identity>& identities,
                                        std::string_view header) {
-  const size_t mark = header.find(kMacMark);
-  const std::vector<std::string> lines = absl::StrSplit(std::string(header.substr(0, mark)), '\n');
-  ASSIGN_OR_RETURN(const auto stanzas, ParseStanzas(std::span(lines).subspan(1)));
+  ASSIGN_OR_RETURN(const auto stanzas, ParseStanzas(header));
   ASSIGN_OR_RETURN(std::string file_key, Unwrap(identities, stanzas));
   RETURN_IF_ERROR(CheckHeader(file_key, header));
   return file_key;
+}
+
+absl::StatusOr<size_t> CountStanzas(std::string_view header) {
+  ASSIGN_OR_RETURN(const auto stanzas, ParseStanzas(header));
+  return stanzas.size();
 }
 
 absl::Status CheckHeader(std::string_view file_key, std::string_view header) {

@@ -17,7 +17,6 @@ namespace age {
 namespace {
 
 constexpr size_t kKeyFileBytesMax = 64 << 10;
-constexpr size_t kKeysMax = 64;
 constexpr char kPublicPrefix[] = "age";
 constexpr char kSecretPrefix[] = "age-secret-key-";
 
@@ -101,6 +100,11 @@ Recipient RecipientOf(const Identity& identity) { return {PublicKey(identity.key
 
 std::string TextOf(const Recipient& recipient) {
   return EncodeBech32(kPublicPrefix, BytesOf(recipient.key));
+}
+
+absl::StatusOr<Recipient> ParseRecipient(std::string_view text) {
+  ASSIGN_OR_RETURN(const Key key, ParseKey(text, /*wants_secret=*/false));
+  return Recipient{key};
 }
 
 }  // namespace age

@@ -10,11 +10,15 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 
 namespace age {
+
+// The limit for one file, and for one policy.
+inline constexpr size_t kKeysMax = 64;
 
 // A public key.
 struct Recipient {
@@ -34,5 +38,6 @@ Recipient RecipientOf(const Identity& identity);
 
 // "age1...".
 std::string TextOf(const Recipient& recipient);
+absl::StatusOr<Recipient> ParseRecipient(std::string_view text);
 
 }  // namespace age
