@@ -91,7 +91,7 @@ class Member:
                     name = file.read().strip().rstrip("0123456789 ")
                 with open(f"{tasks}/{task}/schedstat", encoding="ascii") as file:
                     times[name] += int(file.read().split()[0]) / 1000
-            except FileNotFoundError:
+            except (FileNotFoundError, ProcessLookupError):
                 pass  # the thread has ended
         return times
 
@@ -240,6 +240,8 @@ class Cluster:
     def settle(self):
         """Waits until the members have done their background work, but at most 10 s."""
         until = time.monotonic() + 10
+        # Datum flushes a second after a burst.
+        time.sleep(1)
         while time.monotonic() < until:
             before = sum(member.cpu_seconds() for member in self.members)
             time.sleep(0.3)
@@ -300,23 +302,23 @@ class Cluster:
                 "p50_us": after("50% in") * 1e6, "p99_us": after("99% in") * 1e6,
                 "p999_us": after("99.9% in") * 1e6}
 
-    def run(self, workload, clients, connections):
+    def run(self, workload, clients, connections, *extra):
         if workload == "put-serial":
             return self.run("put", 1, 1)
         if workload.startswith("go-"):
             return self.run_go(workload, clients, connections)
         ran = self.load(workload, f"--clients={clients}", f"--connections={connections}",
-                        f"--compact_seconds={COMPACT_SECONDS}")
+                        f"--compact_seconds={COMPACT_SECONDS}", *extra)
         if ran.returncode != 0:
             sys.exit(f"bench: {workload} failed: {ran.stderr.strip()} {ran.stdout.strip()}")
         return json.loads(ran.stdout)
 
-    def measure(self, workload, clients, connections):
+    def measure(self, workload, clients, connections, *extra):
         self.make_first_leader()
         before = [m.cpu_seconds() for m in self.members]
         threads_before = self.thread_cpu_us()
         written_before = sum(m.written_bytes() for m in self.members)
-        result = self.run(workload, clients, connections)
+        result = self.run(workload, clients, connections, *extra)
         # What a workload leaves behind is part of its cost, and must not disturb the next cluster.
         self.settle()
         cpu = [m.cpu_seconds() - b for m, b in zip(self.members, before)]

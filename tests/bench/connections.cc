@@ -2,6 +2,7 @@
 
 #include "tests/bench/connections.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -36,7 +37,7 @@ bool Connections::Open(const std::string& endpoints, uint64_t count, const std::
   return true;
 }
 
-bool Connections::Turn() {
+bool Connections::Turn(Clock::time_point until) {
   for (uint64_t number = 0; number < connections_.size(); ++number) {
     Http2Caller& connection = *connections_[number];
     const bool wanted_writable = connection.wants_writable();
@@ -48,7 +49,15 @@ bool Connections::Turn() {
     PCHECK(epoll_ctl(epoll_, EPOLL_CTL_MOD, connection.descriptor(), &event) == 0);
   }
   epoll_event events[64];
-  const int count = epoll_wait(epoll_, events, std::size(events), 100);
+  // The timeout of epoll_wait has whole milliseconds.
+  const std::chrono::nanoseconds left = until - Clock::now();
+  const bool is_short = left < std::chrono::milliseconds(100);
+  if (is_short && left.count() > 0) {
+    pollfd ready = {epoll_, POLLIN, 0};
+    const timespec timeout = {0, left.count()};
+    ppoll(&ready, 1, &timeout, nullptr);
+  }
+  const int count = epoll_wait(epoll_, events, std::size(events), is_short ? 0 : 100);
   for (int i = 0; i < count; ++i) {
     if (!connections_[events[i].data.u64]->OnReadable()) return false;
   }

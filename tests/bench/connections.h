@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tests/bench/http2_caller.h"
+#include "tests/bench/report.h"
 
 namespace bench {
 
@@ -31,9 +32,9 @@ class Connections {
   // Callers are spread over the connections.
   Http2Caller& Of(uint32_t caller) { return *connections_[caller % connections_.size()]; }
 
-  // Waits up to 100 ms for responses, handles them, and sends what was asked for. Returns false if
-  // a connection broke.
-  bool Turn();
+  // Sends what was asked for, and handles responses. Waits for them up to 100 ms, and not beyond
+  // `until`. Returns false if a connection broke.
+  bool Turn(Clock::time_point until = Clock::time_point::max());
 
  private:
   const int epoll_;

@@ -3,7 +3,8 @@
 // The load generator of tools/dev bench. Each client repeats calls of etcd's API. All clients run
 // on one thread.
 //
-// Prints one line of JSON. The exit code is 1 if a connection broke or no call succeeded.
+// Prints one line of JSON, and a second one for the events of "documents". The exit code is 1 if a
+// connection broke or no call succeeded.
 
 #include <algorithm>
 #include <cstdio>
@@ -15,7 +16,9 @@
 #include "base/random.h"
 #include "gflags/gflags.h"
 #include "glog/logging.h"
+#include "tests/bench/compactor.h"
 #include "tests/bench/connections.h"
+#include "tests/bench/documents.h"
 #include "tests/bench/messages.h"
 #include "tests/bench/report.h"
 #include "tests/bench/streams.h"
@@ -26,7 +29,7 @@ DEFINE_string(
     "fill (each key once), txn (compares the revision, and puts), put, range, range-serializable, "
     "mix (90 % range, 10 % put), "
     "page (500 keys), count (all keys from a random one), watch (all clients watch one key; "
-    "counts events) or keep-alive (each client renews its lease)");
+    "counts events), keep-alive (each client renews its lease) or documents (documents.h)");
 DEFINE_uint64(clients, 64, "number of clients, with one call at a time each");
 DEFINE_uint64(connections, 4, "number of connections, spread over the endpoints");
 DEFINE_uint64(keys, 10'000, "number of keys");
@@ -38,7 +41,8 @@ DEFINE_double(warmup, 0.5, "time before the measurement, in seconds");
 DEFINE_uint64(count, 0, "if not 0: end after this number of calls");
 DEFINE_string(token, "", "the token of a user, if authentication is on");
 DEFINE_string(revisions, "", "a file with the revision of each key: fill writes it, txn needs it");
-DEFINE_double(compact_seconds, 0, "if not 0: txn compacts the whole history at this interval");
+DEFINE_double(compact_seconds, 0, "if not 0: txn and documents compact at this interval");
+DEFINE_double(rate, 0, "if not 0: the calls that begin in a second");
 DEFINE_string(tls, "", "a directory with ca.pem, cert.pem and key.pem, for mutual TLS");
 DEFINE_uint64(seed, 1, "seed for the order of the keys");
 
@@ -147,7 +151,8 @@ class Load {
   void End(uint32_t caller, const CallResult& result);
   // Returns false if the compare of a Txn has failed.
   bool NoteRevision(uint32_t caller, const CallResult& result);
-  void CompactIfDue();
+  // Begins the calls that --rate allows by now. Returns when it allows the next one.
+  Clock::time_point BeginDue();
 
   const std::string txn_path_ = "/etcdserverpb.KV/Txn";
   const PreparedRequest put_{"put"};
@@ -165,11 +170,11 @@ class Load {
   // The first key of the present call of each client, and the revision of each key.
   std::vector<uint64_t> keys_ = std::vector<uint64_t>(FLAGS_clients);
   std::vector<int64_t> revisions_ = std::vector<int64_t>(FLAGS_keys);
-  const std::string compact_path_ = "/etcdserverpb.KV/Compact";
   // The caller after the clients compacts.
-  const uint32_t compactor_ = static_cast<uint32_t>(FLAGS_clients);
-  int64_t newest_revision_ = 0;
-  int compactions_ = 0;
+  Compactor compactor_{FLAGS_compact_seconds, static_cast<uint32_t>(FLAGS_clients)};
+  // The callers that wait for --rate.
+  std::vector<uint32_t> resting_;
+  const Clock::time_point began_ = Clock::now();
   uint64_t in_flight_ = 0;
   Report report_;
 };
@@ -202,23 +207,21 @@ bool Load::NoteRevision(uint32_t caller, const CallResult& result) {
   if (!outcome.succeeded) return false;
   const uint64_t end = std::min(keys_[caller] + (fills_ ? FillKeys() : 1), FLAGS_keys);
   for (uint64_t key = keys_[caller]; key < end; ++key) revisions_[key] = outcome.revision;
-  newest_revision_ = std::max(newest_revision_, outcome.revision);
+  compactor_.NoteRevision(outcome.revision);
   return true;
 }
 
-void Load::CompactIfDue() {
-  const std::chrono::duration<double> elapsed = Clock::now() - window_.begin();
-  // The first one comes after half an interval, so the work of the last one is measured too.
-  if (FLAGS_compact_seconds == 0 || elapsed.count() < (compactions_ + 0.5) * FLAGS_compact_seconds)
-    return;
-  ++compactions_;
-  std::string request;
-  AppendNumberField(1, static_cast<uint64_t>(newest_revision_), &request);
-  connections_.Of(compactor_).Call(compact_path_, compactor_, Framed(request));
+Clock::time_point Load::BeginDue() {
+  for (; !resting_.empty(); resting_.pop_back()) {
+    const auto due = began_ + InSeconds(static_cast<double>(report_.all) / FLAGS_rate);
+    if (due > Clock::now()) return due;
+    Begin(resting_.back());
+  }
+  return Clock::time_point::max();
 }
 
 void Load::End(uint32_t caller, const CallResult& result) {
-  if (caller == compactor_) {
+  if (caller == compactor_.caller()) {
     if (result.grpc_status != 0) ++report_.failed;
     return;
   }
@@ -237,7 +240,8 @@ void Load::End(uint32_t caller, const CallResult& result) {
       report_.CountInSecond(now - window_.begin());
     }
   }
-  if (FLAGS_count != 0 ? report_.all < FLAGS_count : now < window_.end()) Begin(caller);
+  if (FLAGS_count != 0 ? report_.all >= FLAGS_count : now >= window_.end()) return;
+  FLAGS_rate == 0 ? Begin(caller) : resting_.push_back(caller);
 }
 
 bool Load::Run() {
@@ -252,10 +256,10 @@ bool Load::Run() {
       FLAGS_count == 0 ? FLAGS_clients : std::min<uint64_t>(FLAGS_clients, FLAGS_count);
   for (uint32_t caller = 0; caller < clients; ++caller) Begin(caller);
   const auto give_up = window_.end() + std::chrono::seconds(10);
-  while (in_flight_ > 0 && Clock::now() < give_up) {
+  while (in_flight_ + resting_.size() > 0 && Clock::now() < give_up) {
     window_.Tick();
-    if (compares_) CompactIfDue();
-    if (!connections_.Turn()) return false;
+    if (compares_) compactor_.CompactIfDue(window_, &connections_);
+    if (!connections_.Turn(BeginDue())) return false;
   }
   window_.Finish(&report_);
   if (!FLAGS_revisions.empty() && (fills_ || compares_)) {
@@ -270,19 +274,26 @@ bool Load::Run() {
 
 int Main() {
   const std::vector<std::string> workloads = {
-      "fill", "txn",  "put",   "range", "range-serializable",
-      "mix",  "page", "count", "watch", "keep-alive"};
+      "fill", "txn",   "put",   "range",      "range-serializable", "mix",
+      "page", "count", "watch", "keep-alive", "documents"};
   if (std::find(workloads.begin(), workloads.end(), FLAGS_workload) == workloads.end() ||
       FLAGS_clients == 0 || FLAGS_connections == 0 || FLAGS_keys == 0 ||
-      (FLAGS_workload == "txn" && FLAGS_keys < FLAGS_clients)) {
-    std::fprintf(stderr, "load: --workload, --clients, --connections or --keys is not usable\n");
+      (FLAGS_workload == "txn" && FLAGS_keys < FLAGS_clients) ||
+      (FLAGS_workload == "documents" && FLAGS_rate <= 0)) {
+    std::fprintf(stderr,
+                 "load: --workload, --clients, --connections, --keys or --rate is not usable\n");
     return 2;
   }
   if (FLAGS_workload == "fill") FLAGS_count = (FLAGS_keys + FillKeys() - 1) / FillKeys();
   if (!FLAGS_tls.empty()) UseTls(FLAGS_tls);
   Report report;
+  Report events;
   bool connected = false;
-  if (FLAGS_workload == "watch" || FLAGS_workload == "keep-alive") {
+  if (FLAGS_workload == "documents") {
+    connected = LoadDocuments(
+        {FLAGS_endpoints, FLAGS_rate, FLAGS_warmup, FLAGS_seconds, FLAGS_compact_seconds}, &report,
+        &events);
+  } else if (FLAGS_workload == "watch" || FLAGS_workload == "keep-alive") {
     const StreamOptions options = {FLAGS_endpoints,   FLAGS_token,  FLAGS_clients,
                                    FLAGS_connections, FLAGS_warmup, FLAGS_seconds,
                                    FLAGS_value_size};
@@ -298,6 +309,7 @@ int Main() {
     return 1;
   }
   report.Print(FLAGS_workload);
+  if (FLAGS_workload == "documents") events.Print("events");
   return report.good > 0 ? 0 : 1;
 }
 

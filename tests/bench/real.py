@@ -1,55 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tools/dev bench --real: lasting loads with values that do not compress, beside etcd.
+"""tools/dev bench --real: the loads of docs/performance.md, beside etcd and a release.
 
-For each load, both servers run in turn on three new members. All keys are written first. Then the
-clients repeat Txn{compare mod_revision, put}, with a compaction every 10 s. Linearizable gets
-follow.
+In each round, all servers run a load in turn. The order changes from round to round. The table has
+the median of each figure, and the median of the rounds' ratios.
 """
 
 import argparse
-import json
 import os
 import signal
 import subprocess
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import suppress
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
+from statistics import median
 
 import timeline
-from cluster import Cluster, post
-
-Result = dict[str, Any]
-
-MEMBERS = 3
-CONNECTIONS = 15
-KEY_BYTES = 16
-
-
-@dataclass(frozen=True)
-class Load:
-    value_bytes: int
-    keys: int
-    clients: int
-    tls: bool = False
-    # Datum's --memory-bytes. A load with a limit does not run on etcd.
-    memory_bytes: int = 0
-    # Flags of tests/go/cmd/slow.
-    delays: tuple[str, ...] = ()
-
-
-LOADS = {
-    "256B": Load(256, 300_000, 480),
-    "4KiB": Load(4096, 200_000, 240),
-    "100KB": Load(100_000, 3_000, 30),
-    "4KiB-tls": Load(4096, 200_000, 240, tls=True),
-    "2GiB-in-256MiB": Load(8192, 262_144, 240, memory_bytes=256 << 20),
-    # As in one cloud region. It has fewer keys, because the fill waits for each sync.
-    "256B-cloud": Load(256, 30_000, 480, delays=("--fsync=5ms", "--round-trip=2ms")),
-}
+from real_loads import LOADS, WITHOUT_ETCD, Outcome
 
 
 def flags() -> argparse.Namespace:
@@ -57,15 +22,16 @@ def flags() -> argparse.Namespace:
                                      allow_abbrev=False)
     add = parser.add_argument
     add("--etcd", metavar="PATH", help="also measure this etcd binary")
+    add("--release", metavar="COMMIT", help="also measure this commit, or this server of Datum")
+    add("--rounds", type=int, default=3, help="the runs of each load and server (%(default)s)")
     add("--only", default=",".join(LOADS), help="loads, separated by commas (%(default)s)")
-    add("--seconds", type=float, default=60, help="the time of the Txns (%(default)s)")
-    add("--get-seconds", type=float, default=8, help="the time of the gets (%(default)s)")
+    add("--seconds", type=float, default=60, help="the time of the writes (%(default)s)")
+    add("--get-seconds", type=float, default=8,
+        help="the time of the gets, and of the one writer (%(default)s)")
     add("--profile", action="store_true", help="also print the CPU time of each kind of thread")
     add("--directory", default="/var/tmp", help="the parent of the data directories (%(default)s)")
-    add("--svg", metavar="FILE", default="latency.svg",
-        help="the plot of the longest call in each second (%(default)s)")
-    add("--json", action="store_true", help="print the results as JSON in the last line")
-    for hidden in ("--datum", "--load", "--slow"):
+    add("--svg", metavar="FILE", help="plot the longest call in each second of the last round")
+    for hidden in ("--datum", "--datumctl", "--load", "--slow"):
         add(hidden, help=argparse.SUPPRESS)
     add("--check-flags", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -73,8 +39,8 @@ def flags() -> argparse.Namespace:
     for name in options.only:
         if name not in LOADS:
             parser.error(f"there is no load '{name}'")
-    if min(options.seconds, options.get_seconds) <= 0:
-        parser.error("the times must be above 0")
+    if min(options.seconds, options.get_seconds, options.rounds) <= 0:
+        parser.error("the times and the rounds must be above 0")
     if options.etcd and not os.access(options.etcd, os.X_OK):
         parser.error(f"--etcd: {options.etcd} is no program")
     return options
@@ -91,55 +57,31 @@ def make_certificates(directory: str) -> None:
         subprocess.run(new + command, cwd=directory, check=True, capture_output=True)
 
 
-def term_of(cluster: Cluster) -> int:
-    return max(int(post(member, "maintenance/status")["raftTerm"]) for member in cluster.members)
+def run_rounds(load: str, options: argparse.Namespace) -> dict[str, list[Outcome]]:
+    programs = {"datum": options.datum, "release": options.release,
+                "etcd": None if load in WITHOUT_ETCD else options.etcd}
+    outcomes: dict[str, list[Outcome]] = {name: [] for name in programs if programs[name]}
+    for number in range(options.rounds):
+        for server in reversed(outcomes) if number % 2 else outcomes:
+            outcome = LOADS[load](programs[server], options)
+            outcomes[server].append(outcome)
+            figures = "; ".join(f"{value:.6g}" for value in outcome.figures.values())
+            print(f"  {load}, {server}: {figures}; {outcome.faults} failed calls and elections",
+                  *outcome.profiles if options.profile and server != "etcd" else (),
+                  sep="\n    ", file=sys.stderr, flush=True)
+    return outcomes
 
 
-def disk_bytes(directory: Path) -> int:
-    blocks = 0
-    for path in directory.rglob("*"):
-        with suppress(FileNotFoundError):
-            blocks += path.stat().st_blocks
-    return 512 * blocks
-
-
-def measure(program: str, load: Load, options: argparse.Namespace, tls: str) -> Result:
-    settings = argparse.Namespace(**vars(options), keys=load.keys, key_size=KEY_BYTES,
-                                  value_size=load.value_bytes, random_values=True)
-    limit = [f"--memory-bytes={load.memory_bytes}"] if load.memory_bytes else []
-    slow = [options.slow, *load.delays] if load.delays else []
-    with Cluster(program, MEMBERS, settings, tls if load.tls else "", limit, slow) as cluster:
-        cluster.fill()
-        cluster.make_first_leader()
-        term = term_of(cluster)
-        with ThreadPoolExecutor(1) as pool:
-            running = pool.submit(cluster.measure, "txn", load.clients, CONNECTIONS)
-            disk = 0
-            while not wait([running], timeout=1).done:
-                disk = max(disk, disk_bytes(Path(cluster.directory, "n1")))
-            txn = running.result()
-        settings.seconds = options.get_seconds
-        get = cluster.measure("range", load.clients, CONNECTIONS)
-        elections = term_of(cluster) - term
-    return {"txn": txn, "get": get, "elections": elections, "disk_mib": disk >> 20,
-            "failed": txn["failed"] + get["failed"] + get["empty"],
-            "longest_ms": max(txn["max_us"], get["max_us"]) / 1000,
-            "written_per_byte":
-                txn["written_bytes_per_call"] / MEMBERS / (KEY_BYTES + load.value_bytes),
-            "memory_mib": max(get["peak_rss_bytes"]) >> 20}
-
-
-def show(load: str, server: str, result: Result, profile: bool) -> None:
-    txn, get = result["txn"], result["get"]
-    print(f"{load:15}{server:6}{txn['throughput']:>9.0f}{get['throughput']:>9.0f}"
-          f"{txn['p99_us'] / 1000:>12.1f}{result['longest_ms']:>12.0f}{result['failed']:>8}"
-          f"{result['elections']:>11}{result['written_per_byte']:>14.2f}"
-          f"{result['memory_mib']:>10}{result['disk_mib']:>10}", flush=True)
-    for kind in ("txn", "get") if profile and server == "datum" else ():
-        threads = sorted(result[kind]["thread_cpu_us_per_call"].items(), key=lambda at: -at[1])
-        client = 1e6 * result[kind]["client_cpu_seconds"] / result[kind]["calls"]
-        times = ", ".join(f"{name} {time:.1f}" for name, time in threads if time >= 0.05)
-        print(f"  us CPU a {kind}: {times}; the load generator {client:.1f}", flush=True)
+def show(load: str, outcomes: dict[str, list[Outcome]]) -> None:
+    others = [server for server in outcomes if server != "datum"]
+    print(f"{load:36}", *(f"{title:>10}" for title in (*outcomes, *(f"/{at}" for at in others))))
+    for figure in outcomes["datum"][0].figures:
+        values = {server: [run.figures[figure] for run in runs]
+                  for server, runs in outcomes.items()}
+        ratios = ([own / other for own, other in zip(values["datum"], values[server]) if other]
+                  for server in others)
+        print(f"  {figure:34}", *(f"{median(rounds or [0]):>10.2f}"
+                                  for rounds in (*values.values(), *ratios)), flush=True)
 
 
 def main() -> int:
@@ -148,30 +90,19 @@ def main() -> int:
         return 0
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(1))
-    print(f"{'':21}{'Txn/s':>9}{'get/s':>9}{'Txn p99 ms':>12}{'longest ms':>12}{'failed':>8}"
-          f"{'elections':>11}{'written/byte':>14}{'peak MiB':>10}{'disk MiB':>10}", flush=True)
-    results: dict[str, dict[str, Result]] = {}
-    with tempfile.TemporaryDirectory() as tls:
-        make_certificates(tls)
-        for name in options.only:
-            results[name] = row = {}
-            etcd = None if LOADS[name].memory_bytes else options.etcd
-            for server, program in (("datum", options.datum), ("etcd", etcd)):
-                if program:
-                    row[server] = measure(program, LOADS[name], options, tls)
-                    show(name, server, row[server], options.profile)
-            if etcd:
-                txn, get = (row["datum"][kind]["throughput"] / row["etcd"][kind]["throughput"]
-                            for kind in ("txn", "get"))
-                print(f"{name:15}{'ratio':6}{txn:>9.2f}{get:>9.2f}", flush=True)
-    with open(options.svg, "w", encoding="utf-8") as file:
-        file.write(timeline.svg({
-            name: {server: result["txn"]["longest_us_by_second"] for server, result in row.items()}
-            for name, row in results.items()}))
-    print(f"the plot is in {os.path.abspath(options.svg)}")
-    if options.json:
-        print(json.dumps(results))
-    return int(any(row["datum"]["failed"] or row["datum"]["elections"] for row in results.values()))
+    results: dict[str, dict[str, list[Outcome]]] = {}
+    with tempfile.TemporaryDirectory() as options.tls:
+        make_certificates(options.tls)
+        for load in options.only:
+            results[load] = run_rounds(load, options)
+            show(load, results[load])
+    if options.svg:
+        with open(options.svg, "w", encoding="utf-8") as file:
+            file.write(timeline.svg({
+                load: {server: runs[-1].longest_us_by_second for server, runs in outcomes.items()}
+                for load, outcomes in results.items()
+                if outcomes["datum"][0].longest_us_by_second}))
+    return int(any(run.faults for outcomes in results.values() for run in outcomes["datum"]))
 
 
 if __name__ == "__main__":

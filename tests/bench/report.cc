@@ -11,13 +11,10 @@
 #include "absl/strings/str_join.h"
 
 namespace bench {
-namespace {
 
 Clock::duration InSeconds(double seconds) {
   return std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
 }
-
-}  // namespace
 
 void Report::CountInSecond(Clock::duration since_begin) {
   const auto second = static_cast<size_t>(since_begin / std::chrono::seconds(1));

@@ -13,6 +13,8 @@ namespace bench {
 
 using Clock = std::chrono::steady_clock;
 
+Clock::duration InSeconds(double seconds);
+
 struct Report {
   // Calls, or events, that succeeded in the measured time.
   uint64_t good = 0;

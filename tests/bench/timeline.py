@@ -5,7 +5,7 @@ import math
 
 from plot import WIDTH, text
 
-COLORS = {"datum": "#2563a8", "etcd": "#d9822b"}
+COLORS = {"datum": "#2563a8", "release": "#8a9bb0", "etcd": "#d9822b"}
 LEFT = 60
 RIGHT = WIDTH - 20
 HEIGHT = 120
@@ -46,7 +46,7 @@ def svg(loads: dict[str, dict[str, list[int]]]) -> str:
     """`loads` has the microseconds for each load, server and second."""
     drawn = [text(10, 18, "The longest Txn of each second: less is better", size=12)]
     for at, (server, color) in enumerate(COLORS.items()):
-        x = WIDTH - 180 + 90 * at
+        x = WIDTH - 270 + 90 * at
         drawn += [f'<rect x="{x}" y="8" width="11" height="11" fill="{color}"/>',
                   text(x + 16, 18, server, size=12)]
     for at, (title, servers) in enumerate(loads.items()):
