@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "base/direct_writer.h"
 #include "base/status.h"
 
 namespace base {
@@ -49,6 +50,17 @@ class PosixFile final : public File {
       offset += static_cast<uint64_t>(written);
     }
     return absl::OkStatus();
+  }
+
+  // The partial blocks at both ends come last, so that no dirty page lies beside a direct write.
+  absl::Status WritePastCache(uint64_t offset, std::string_view bytes) override {
+    constexpr size_t kBlock = DirectWriter::kBlockBytes;
+    const size_t head = std::min<size_t>(-offset % kBlock, bytes.size());
+    const size_t end = head + (bytes.size() - head) / kBlock * kBlock;
+    if (!direct_.Write(offset + head, bytes.substr(head, end - head)))
+      return WriteAt(offset, bytes);
+    RETURN_IF_ERROR(WriteAt(offset, bytes.substr(0, head)));
+    return WriteAt(offset + end, bytes.substr(end));
   }
 
   absl::Status Sync() override {
@@ -95,6 +107,8 @@ class PosixFile final : public File {
  private:
   const int descriptor_;
   const std::string path_;
+  // By now, path_ could name another file.
+  DirectWriter direct_{absl::StrCat("/proc/self/fd/", descriptor_)};
 };
 
 }  // namespace

@@ -25,6 +25,10 @@ class File {
 
   // Writes all of `bytes` at `offset`. The file grows if necessary.
   virtual absl::Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
+  // Like WriteAt, for many bytes that nobody reads soon. It avoids the page cache if it can.
+  virtual absl::Status WritePastCache(uint64_t offset, std::string_view bytes) {
+    return WriteAt(offset, bytes);
+  }
 
   // Promises: all data written before, and the file's size, are on disk when it returns OK
   // (fdatasync). Do not retry after an error: the kernel has marked the pages as clean, so the next

@@ -20,6 +20,7 @@ constexpr uint64_t kLargeJobBytes = 4 << 20;
 // Threads can fill about so much in one pause.
 constexpr uint64_t kRoomBytesMin = 128 << 20;
 constexpr Duration kWatchPause = std::chrono::milliseconds(100);
+constexpr Duration kWatchRest = std::chrono::seconds(1);
 // MALLCTL_ARENAS_ALL.
 constexpr unsigned kAllArenas = 4096;
 
@@ -34,8 +35,8 @@ uint64_t AllocatedByThread() {
   return Read("thread.allocated", &bytes) ? bytes : 0;
 }
 
-void Purge(unsigned arena) {
-  mallctl(("arena." + std::to_string(arena) + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
+void Tell(unsigned arena, const char* verb) {
+  mallctl(("arena." + std::to_string(arena) + "." + verb).c_str(), nullptr, nullptr, nullptr, 0);
 }
 
 // The kernel can drop the pages of files by itself. 0 without /proc.
@@ -50,7 +51,7 @@ uint64_t AnonymousBytes() {
 }  // namespace
 
 void ReleaseFreePages() {
-  if (unsigned arena = 0; Read("thread.arena", &arena)) Purge(arena);
+  if (unsigned arena = 0; Read("thread.arena", &arena)) Tell(arena, "purge");
 }
 
 void RunAndReleasePages(const std::function<void()>& job) {
@@ -61,11 +62,16 @@ void RunAndReleasePages(const std::function<void()>& job) {
 
 FreePageWatch::FreePageWatch(uint64_t memory_bytes) {
   if (mallctl == nullptr) return;
-  thread_.Repeat("free pages", [memory_bytes] {
-    if (AnonymousBytes() + std::max(kRoomBytesMin, memory_bytes / 4) > memory_bytes)
-      Purge(kAllArenas);
+  const auto step = [this, memory_bytes] {
+    const uint64_t room_bytes = std::max(kRoomBytesMin, memory_bytes / 4);
+    const uint64_t bytes = AnonymousBytes();
+    // jemalloc returns old pages only during allocations, so an idle member would keep them.
+    Tell(kAllArenas, bytes + room_bytes > memory_bytes ? "purge" : "decay");
+    // A burst can fill about that much during a rest.
+    if (bytes + 2 * room_bytes > memory_bytes) thread_.KeepAwake();
     return kWatchPause;
-  });
+  };
+  thread_.Repeat("free pages", step, kWatchRest);
 }
 
 }  // namespace base

@@ -20,7 +20,7 @@ void ReleaseFreePages();
 // Runs the job, and calls ReleaseFreePages if the job has allocated some megabytes.
 void RunAndReleasePages(const std::function<void()>& job);
 
-// Returns the free pages of all threads whenever the process comes near its memory limit.
+// Returns the free pages of all threads after some seconds, and at once near the memory limit.
 class FreePageWatch {
  public:
   explicit FreePageWatch(uint64_t memory_bytes);

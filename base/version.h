@@ -20,7 +20,7 @@ inline constexpr char kDatumVersion[] = "0.5.0";
 using Format = uint32_t;
 // Data and members that state no format have this one. Data of format 0 opens as format 1.
 inline constexpr Format kUnstatedFormat = 1;
-inline constexpr Format kNewestFormat = 7;
+inline constexpr Format kNewestFormat = 8;
 
 // The lines of `--version` after the first. `commit` is the one that the program was built from.
 std::string VersionLines(std::string_view commit);

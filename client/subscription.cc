@@ -16,7 +16,7 @@ namespace client {
 
 using datum::applications::ReportRequest;
 
-class Subscription::Calls {
+class Subscription::Calls final : public Subscription {
  public:
   Calls(const Endpoint& endpoint, const std::string& token, const ReportRequest& report,
         int64_t revision, base::Duration patience)
@@ -38,26 +38,27 @@ class Subscription::Calls {
     threads_.emplace_back([this, &endpoint] { KeepReporting(endpoint); });
   }
 
-  ~Calls() {
+  ~Calls() override {
     End(absl::CancelledError("closed"));
     for (std::thread& thread : threads_) thread.join();
   }
 
-  absl::StatusOr<bool> AwaitChange(int64_t revision, base::Duration timeout) {
+  absl::StatusOr<bool> AwaitChange(int64_t revision, absl::Duration timeout) override {
     std::unique_lock lock(mutex_);
-    const bool has_news = news_.wait_for(
-        lock, timeout, [&] { return !ended_.ok() || changed_at_ > revision || trial_; });
+    const bool has_news = news_.wait_for(lock, absl::ToChronoNanoseconds(timeout), [&] {
+      return !ended_.ok() || changed_at_ > revision || trial_;
+    });
     RETURN_IF_ERROR(ended_);
     return has_news;
   }
 
-  std::optional<datum::applications::Trial> TakeTrial() {
+  std::optional<datum::applications::Trial> TakeTrial() override {
     const std::lock_guard lock(mutex_);
     first_end_.reset();
     return std::exchange(trial_, std::nullopt);
   }
 
-  void SayStop() {
+  void SayStop() override {
     std::unique_lock lock(mutex_);
     report_.set_stops(true);
     is_report_new_ = true;
@@ -65,7 +66,7 @@ class Subscription::Calls {
     news_.wait_for(lock, std::chrono::seconds(1), [&] { return !is_reporting_; });
   }
 
-  void Report(const ReportRequest& report) {
+  void Report(const ReportRequest& report) override {
     const std::lock_guard lock(mutex_);
     report_ = report;
     is_report_new_ = true;
@@ -176,22 +177,7 @@ absl::StatusOr<std::unique_ptr<Subscription>> Subscription::Open(const Client& c
   const Endpoint& endpoint = connections.endpoints()[connections.preferred()];
   ASSIGN_OR_RETURN(const std::string token, connections.TokenFor(endpoint, base::kForever));
   const base::Duration patience = absl::ToChronoNanoseconds(connections.options().call_timeout);
-  return std::unique_ptr<Subscription>(
-      new Subscription(std::make_unique<Calls>(endpoint, token, report, revision, patience)));
+  return std::make_unique<Calls>(endpoint, token, report, revision, patience);
 }
-
-Subscription::Subscription(std::unique_ptr<Calls> calls) : calls_(std::move(calls)) {}
-
-Subscription::~Subscription() = default;
-
-absl::StatusOr<bool> Subscription::AwaitChange(int64_t revision, absl::Duration timeout) {
-  return calls_->AwaitChange(revision, absl::ToChronoNanoseconds(timeout));
-}
-
-void Subscription::Report(const ReportRequest& report) { calls_->Report(report); }
-
-void Subscription::SayStop() { calls_->SayStop(); }
-
-std::optional<datum::applications::Trial> Subscription::TakeTrial() { return calls_->TakeTrial(); }
 
 }  // namespace client

@@ -27,26 +27,23 @@ class Subscription {
   // has just read at `revision`. `client` must outlive the result.
   static absl::StatusOr<std::unique_ptr<Subscription>> Open(
       const Client& client, const datum::applications::ReportRequest& report, int64_t revision);
-  ~Subscription();
+  virtual ~Subscription() = default;
 
   // Returns true as soon as the prefix has changed after `revision` or a trial has come, and false
   // after `timeout`.
-  absl::StatusOr<bool> AwaitChange(int64_t revision, absl::Duration timeout);
+  virtual absl::StatusOr<bool> AwaitChange(int64_t revision, absl::Duration timeout) = 0;
   // A member without the service Applications ignores it.
-  void Report(const datum::applications::ReportRequest& report);
+  virtual void Report(const datum::applications::ReportRequest& report) = 0;
   // Sends a last report, and waits a moment until the member has it.
-  void SayStop();
+  virtual void SayStop() = 0;
   // Returns the newest trial (the values of a rollout) since the last call. If trials have ended
   // since then, `written_as` comes from the first that ended.
-  std::optional<datum::applications::Trial> TakeTrial();
+  virtual std::optional<datum::applications::Trial> TakeTrial() = 0;
   // True if TakeTrial would return a trial, or if the subscription has ended.
   bool HasTrialOrEnd() { return AwaitChange(INT64_MAX, absl::ZeroDuration()).value_or(true); }
 
  private:
   class Calls;
-  explicit Subscription(std::unique_ptr<Calls> calls);
-
-  const std::unique_ptr<Calls> calls_;
 };
 
 }  // namespace client

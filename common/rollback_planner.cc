@@ -63,7 +63,6 @@ absl::Status PlanRollback(const config::RollbackRequest& request, ReadKeysPage r
   wanted.set_key(request.key());
   wanted.set_range_end(request.range_end());
   wanted.set_page(request.page());
-  *wanted.mutable_at() = request.at();
   std::map<std::string, States> keys;
   std::string& next = *response->mutable_next();
   const auto add = [&](config::Change States::* state) -> absl::StatusOr<int64_t> {
@@ -73,10 +72,14 @@ absl::Status PlanRollback(const config::RollbackRequest& request, ReadKeysPage r
     for (config::Change& datum : *page.mutable_datums()) (keys[datum.key()].*state).Swap(&datum);
     for (const std::string& key : page.unknown_keys()) keys[key].is_unknown = true;
     if (page.lacks_deleted_keys()) response->set_lacks_deleted_keys(true);
-    // The token of a page is its first key. The plan ends with the shortest page.
-    if (!page.next().empty() && (next.empty() || page.next() < next)) next = page.next();
+    // The token of a page is its first key. The plan ends with the shortest page, so later reads
+    // stop there. A state with few keys would otherwise walk past all others for each page.
+    if (!page.next().empty()) wanted.set_range_end(next = page.next());
     return page.revision();
   };
+  wanted.mutable_at()->set_revision(request.planned_at());
+  ASSIGN_OR_RETURN(const int64_t planned_at, add(&States::present));
+  *wanted.mutable_at() = request.at();
   if (request.undo() > 0) {
     wanted.mutable_at()->set_revision(request.undo());
     RETURN_IF_ERROR(add(&States::undone).status());
@@ -84,8 +87,6 @@ absl::Status PlanRollback(const config::RollbackRequest& request, ReadKeysPage r
     wanted.mutable_at()->set_revision(std::max<int64_t>(request.undo() - 1, 1));
   }
   ASSIGN_OR_RETURN(const int64_t revision, add(&States::old));
-  wanted.mutable_at()->set_revision(request.planned_at());
-  ASSIGN_OR_RETURN(const int64_t planned_at, add(&States::present));
   response->set_revision(revision);
   response->set_planned_at(planned_at);
   if (request.range_end().empty() && response->lacks_deleted_keys()) {

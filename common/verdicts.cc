@@ -3,17 +3,46 @@
 #include "common/verdicts.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 #include <utility>
+
+#include "base/sha256.h"
 
 namespace common {
 
 using datum::applications::Application;
 using datum::applications::MemberApplications;
 
+uint64_t OwnerOf(const std::string& user) {
+  base::Sha256 hash;
+  hash.Add(user);
+  uint64_t owner = 0;
+  for (const char byte : hash.Finish()) owner = owner << 8 | static_cast<uint8_t>(byte);
+  return user.empty() ? 0 : owner;
+}
+
+void AskAbout(const std::vector<std::string>& keys, datum::applications::ListRequest* request) {
+  request->mutable_keys()->Assign(keys.begin(), keys.end());
+  if (request->ByteSizeLong() > 256 << 10) request->clear_keys();
+}
+
 Verdicts::Verdicts(Keys keys, int64_t revision, base::TimePoint now)
-    : keys_(std::move(keys)), revision_(revision), listed_at_(now) {
+    : keys_(std::move(keys)), revision_(revision), began_(now), listed_at_(now) {
   std::ranges::sort(keys_);
+}
+
+void Verdicts::Expect(int count, bool is_inherited) {
+  expected_ = count;
+  is_inherited_ = is_inherited;
+  if (is_inherited) settled_at_ = began_ + kTimeToMove;
+}
+
+// An older member names no owners. The owner 0 stands for any.
+Verdicts::Id Verdicts::IdOf(uint64_t id, uint64_t owner) const {
+  const auto first = by_id_.lower_bound({id, 0});
+  const bool is_known = first != by_id_.end() && first->first.first == id;
+  return is_known && (owner == 0 || first->first.second == 0) ? first->first : Id(id, owner);
 }
 
 void Verdicts::Add(Keys::value_type key) {
@@ -32,20 +61,22 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
   };
   for (const MemberApplications& member : listing.members()) {
     for (const Application& application : member.departed()) {
-      if (!by_id_.contains(application.report().id()) ||
-          by_id_[application.report().id()].state >= kPending)
-        Judge(application);
-      sightings_.try_emplace(application.report().id(), Sighting{member.id()});
+      const Id id = IdOf(application);
+      if (!by_id_.contains(id) || by_id_[id].state >= kPending) Judge(application);
+      sightings_.try_emplace(id, Sighting{member.id()});
     }
   }
   for (auto& [id, verdict] : by_id_) {
-    if (verdict.state == kPending) verdict.state = kGone;
+    // A bystander that has died may have read a changed key for the first time.
+    const Application& last = verdict.application;
+    if (verdict.state == kPending)
+      verdict.state = last.is_bystander() && last.report().stops() ? kIgnored : kGone;
   }
   silent_members_.clear();
   for (const uint64_t id : listing.removed_ids()) lose(id);
   bool is_truncated = false;
-  std::vector<uint64_t> newcomers;
-  const auto meet = [&](uint64_t id, uint64_t member) {
+  std::vector<Id> newcomers;
+  const auto meet = [&](Id id, uint64_t member) {
     if (!by_id_.contains(id)) newcomers.push_back(id);
     sightings_[id] = {member, now};
   };
@@ -54,23 +85,29 @@ bool Verdicts::Take(const datum::applications::ListResponse& listing, base::Time
     if (member.outcome() == MemberApplications::UNREACHABLE) lose(member.id());
     is_truncated = is_truncated || member.left_out() > 0;
     for (const Application& application : member.applications()) {
-      meet(application.report().id(), member.id());
+      meet(IdOf(application), member.id());
       Judge(application);
     }
-    for (const uint64_t id : member.accepted_ids()) {
+    const std::set<uint64_t> restarts(member.restart_ids().begin(), member.restart_ids().end());
+    for (int i = 0; i < member.accepted_ids_size(); ++i) {
+      const auto acceptor =
+          i < member.acceptors_size() ? member.acceptors(i) : MemberApplications::Acceptor();
+      const Id id = IdOf(member.accepted_ids(i), acceptor.owner());
       meet(id, member.id());
-      by_id_[id] = {kAccepted};
+      by_id_[id] = {acceptor.is_bystander()       ? kBystander
+                    : restarts.contains(id.first) ? kRestarts
+                                                  : kAccepted};
     }
-    for (const uint64_t id : member.restart_ids()) by_id_[id] = {kRestarts};
   }
-  bool may_return = false;
+  const bool had_fault = is_inherited_ || !lost_at_.empty() || stalled_at_ > began_;
+  bool may_return = size() < expected_ && now < began_ + (had_fault ? kTimeToReturn : kTimeToMove);
   bool has_dead = false;
   for (const auto& [id, verdict] : by_id_) {
     if (verdict.state == kGone) (MayReturn(&sightings_[id], now) ? may_return : has_dead) = true;
   }
   // The change has failed. Ignore new applications, or a crash loop would extend the wait forever.
   if (has_dead && now >= settled_at_) {
-    for (const uint64_t id : newcomers) {
+    for (const Id& id : newcomers) {
       const State state = by_id_[id].state;
       if (state == kPending || (IsAcceptance(state) && !has_survivor_)) by_id_.erase(id);
     }
@@ -121,18 +158,20 @@ void Verdicts::Judge(const Application& application) {
   int64_t needed = NeededBy(report);
   if (needed == 0) return;
   if (application.may_lack_delete()) needed = std::max(needed, report.accepted_revision() + 1);
-  Verdict& verdict = by_id_[report.id()];
+  Verdict& verdict = by_id_[IdOf(application)];
   const bool has_accepted = report.accepted_revision() >= needed;
-  // A refusal of a later revision, after ours was accepted, is about another change.
-  if (report.refused_revision() >= needed &&
-      (!has_accepted || verdict.state == kCanary || verdict.state == kRefused ||
-       report.refused_revision() <= revision_)) {
+  if (application.is_bystander() && (has_accepted || report.refused_revision() >= needed)) {
+    verdict = {has_accepted ? kBystander : kIgnored};
+    // A refusal of a later revision, after ours was accepted, is about another change.
+  } else if (report.refused_revision() >= needed &&
+             (!has_accepted || verdict.state == kCanary || verdict.state == kRefused ||
+              report.refused_revision() <= revision_)) {
     verdict = {kRefused, application};
   } else if (has_accepted && report.tried_ms() > 0) {
     verdict = {kCanary, application};
   } else if (has_accepted) {
     verdict = report.needs_restart().empty() ? Verdict{kAccepted} : Verdict{kRestarts, application};
-  } else if (verdict.state == kPending || verdict.state == kGone) {
+  } else if (verdict.state >= kPending) {
     // The member that an application has left may still list its older report.
     verdict = {kPending, application};
   }
@@ -155,20 +194,22 @@ bool Verdicts::Has(State state) const {
   return std::ranges::any_of(by_id_, [&](const auto& each) { return each.second.state == state; });
 }
 
-datum::policy::Verdict Verdicts::Result() const {
+datum::policy::Verdict Verdicts::Result(bool is_late) const {
   constexpr int kNamedMax = 20;
   constexpr size_t kNamedBytesMax = 48 << 10;
   datum::policy::Verdict result;
   result.set_revision(revision_);
   result.mutable_silent_members()->Assign(silent_members_.begin(), silent_members_.end());
   std::map<State, std::vector<const Application*>> all;
-  const bool may_kill_all = Has(kGone) && !has_survivor_;
+  const int unseen = std::max(expected_ - size(), 0);
+  const bool may_kill_all = (Has(kGone) || unseen > 0) && !has_survivor_;
   for (const auto& [id, verdict] : by_id_) {
-    if (may_kill_all && IsAcceptance(verdict.state) && !accepting_since_.contains(id)) continue;
+    const bool has_accepted = IsAcceptance(verdict.state) || verdict.state == kBystander;
+    if (may_kill_all && has_accepted && !accepting_since_.contains(id)) continue;
     all[verdict.state].push_back(&verdict.application);
   }
-  result.set_accepted(
-      static_cast<int>(all[kAccepted].size() + all[kRestarts].size() + all[kCanary].size()));
+  result.set_accepted(static_cast<int>(all[kAccepted].size() + all[kRestarts].size() +
+                                       all[kCanary].size() + all[kBystander].size()));
   for (const auto& [state, group] : {std::pair(kRefused, result.mutable_refused()),
                                      {kGone, result.mutable_gone()},
                                      {kPending, result.mutable_pending()},
@@ -183,6 +224,11 @@ datum::policy::Verdict Verdicts::Result() const {
       *group->add_first() = *one;
     }
   }
+  result.mutable_gone()->set_count(result.gone().count() + unseen);
+  // A member may have died with its applications before any leader has seen them.
+  const bool is_blind =
+      size() == 0 && expected_ == 0 && (is_inherited_ || !silent_members_.empty());
+  result.set_is_late(is_late || is_blind);
   return result;
 }
 

@@ -57,6 +57,8 @@ class Call {
   // The transport counts the responses, and the request of a unary call. A service that keeps more
   // for its client claims it on this account (client_memory.h). May be null.
   virtual std::shared_ptr<MemoryAccount> account() const { return nullptr; }
+  // Runs `job` on this thread, after the handlers of the other requests that have just arrived.
+  virtual void AfterOthers(const std::function<void()>& job) const { job(); }
   // See server/replica/quota.h. Only a call that the server makes for a client can say so.
   virtual bool may_use_margin() const { return false; }
 

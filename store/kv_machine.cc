@@ -62,7 +62,7 @@ absl::StatusOr<AppliedRecord> DecodeFound(absl::FunctionRef<absl::StatusOr<bool>
 // pages before they are used.
 constexpr size_t kPrefetchedEntries = 16;
 
-void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
+void PrefetchFirstKeys(std::span<const raft::ApplyItem> items, DatumCache* cache) {
   std::array<std::string_view, kPrefetchedEntries> keys;
   size_t count = 0;
   for (const raft::ApplyItem& item : items.first(std::min(items.size(), keys.size()))) {
@@ -70,6 +70,9 @@ void PrefetchDatums(std::span<const raft::ApplyItem> items, DatumCache* cache) {
   }
   cache->Prefetch({keys.data(), count});
 }
+
+constexpr uint64_t kFlushBytesMin = 16 << 20;
+constexpr base::Duration kCalmTime = std::chrono::seconds(1);
 
 // A batch ends when its writes have this size.
 constexpr size_t kBatchBytesMax = 8 << 20;
@@ -155,6 +158,7 @@ absl::Status KvMachine::Load(std::unique_ptr<Engine> engine, const KeepStaged& k
   limits_.TakeFrom(&limits);
   if (!base::Planted("rights-of-replaced-state")) auth_.TakeFrom(auth);
   bench_ = std::move(bench);
+  flushed_written_ = numbers.written_bytes;
   PublishView();
   return absl::OkStatus();
 }
@@ -206,6 +210,7 @@ void KvMachine::Apply(std::span<const raft::ApplyItem> items,
   if (bench_->numbers.compact_revision != compact_revision) {
     bench_->backing->compaction.Request(bench_->numbers.compact_revision,
                                         bench_->numbers.compacted_at);
+    bench_->backing->compaction.NoteKeptAfter(bench_->numbers.compacted_at);
   }
   uint64_t bytes = 0;
   for (const raft::ApplyItem& item : items) bytes += item.entry->command.size();
@@ -221,7 +226,7 @@ bool KvMachine::ApplyItems(std::span<const raft::ApplyItem> items,
       std::min(options_.answer_bytes_max, options_.write_answer_bytes_max);
   int64_t answer_room = answer_room_ ? answer_room_() : INT64_MAX;
   for (size_t i = 0; i < items.size(); ++i) {
-    if (i % kPrefetchedEntries == 0) PrefetchDatums(items.subspan(i), engine->cache());
+    if (i % kPrefetchedEntries == 0) PrefetchFirstKeys(items.subspan(i), engine->cache());
     // Load reads the format before it undoes parts, so no part may have a raise.
     const bool ends_batch = bench_->pending.bytes() >= kBatchBytesMax ||
                             bench_->parts.has_value() ||
@@ -418,13 +423,13 @@ absl::StatusOr<Scrubbed> KvMachine::ScrubStep(uint64_t bytes_max) {
   return done;
 }
 
-absl::StatusOr<bool> KvMachine::CompactStep(size_t records_max) {
+absl::StatusOr<bool> KvMachine::CompactStep(size_t records_max, bool may_flush) {
   if (lost()) return false;
   std::shared_ptr<const View> now = view();
   const std::shared_ptr<Backing> backing = now->backing;
   const std::shared_ptr<const RetentionState> retention = now->retention;
   now.reset();
-  absl::StatusOr<bool> more = backing->compaction.Step(records_max, retention->trims());
+  absl::StatusOr<bool> more = backing->compaction.Step(records_max, retention->trims(), may_flush);
   if (more.ok() && !*more) more = backing->eraser.Step(retention->trims(), records_max);
   RETURN_IF_ERROR(Checked(more.status(), *backing));
   RETURN_IF_ERROR(Checked(backing->engine->damage(), *backing));
@@ -492,11 +497,28 @@ std::vector<PrefixSize> KvMachine::LargestPrefixes(size_t count) const {
   return store::LargestPrefixes(*backing->engine, count);
 }
 
+bool KvMachine::has_many_unflushed() const {
+  // The write buffers and the log of a small store stay small.
+  return unflushed_bytes_ >=
+         std::min(options_.flush_bytes, std::max(kFlushBytesMin, size_bytes() / 2));
+}
+
+bool KvMachine::IsLargeFlushDue() const {
+  return has_many_unflushed() ||
+         (unflushed_bytes_ >= kFlushBytesMin / 4 && dropped_to() < compact_revision());
+}
+
 bool KvMachine::FlushIfDue(base::TimePoint now) {
   if (lost() || unflushed_entries_.load(std::memory_order_relaxed) == 0) return false;
   if (!unflushed_since_.has_value()) unflushed_since_ = now;
-  const bool due = unflushed_bytes_.load(std::memory_order_relaxed) >= options_.flush_bytes ||
-                   now - *unflushed_since_ >= options_.flush_interval;
+  view()->backing->engine->NoteValuesCached(logical_bytes() < options_.index.value_cache_bytes);
+  const int64_t written = view()->numbers.written_bytes;
+  if (std::exchange(seen_written_, written) != written) calm_since_ = now;
+  // After a burst, a flush frees the memory of the changes, and puts the keys in order for reads.
+  const bool burst_is_over = now - calm_since_ >= kCalmTime &&
+                             written - flushed_written_ >= static_cast<int64_t>(kFlushBytesMin / 4);
+  const bool due =
+      has_many_unflushed() || burst_is_over || now - *unflushed_since_ >= options_.flush_interval;
   if (!due) return false;
   unflushed_since_.reset();
   Flush();
@@ -508,6 +530,7 @@ void KvMachine::Flush() {
   // Reset the counters before the flush: entries applied during the flush may not be in it.
   unflushed_bytes_.store(0, std::memory_order_relaxed);
   unflushed_entries_.store(0, std::memory_order_relaxed);
+  flushed_written_ = view()->numbers.written_bytes;
   const std::shared_ptr<Backing> backing = view()->backing;
   backing->engine->Flush();
   Checked(backing->engine->damage(), *backing).IgnoreError();

@@ -50,6 +50,7 @@ struct KvMachineOptions {
   // For the temporary files of backups, hashes and migrations (SortedSpool).
   std::string spool_path;
   // A flush is due after this many bytes of applied commands, or this long after the first of them.
+  // For a small store, it is due sooner.
   uint64_t flush_bytes = 256 << 20;
   base::Duration flush_interval = std::chrono::minutes(5);
   // The size limit of a response. A response is encoded in memory in one piece, and protobuf cannot
@@ -160,6 +161,9 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   uint64_t BytesToDelete(const KeyRange& range) const;
   std::vector<PrefixSize> LargestPrefixes(size_t count) const;
   DatumCache::Uses cache_uses() const { return view()->backing->engine->cache()->uses(); }
+  void PrefetchDatums(std::span<const std::string_view> keys) const {
+    view()->backing->engine->cache()->Prefetch(keys);
+  }
   std::vector<Alarm> alarms() const { return cluster_.alarms(AlarmKind::kNone); }
   // Users, roles and rights, as they were after the last batch.
   std::shared_ptr<const AuthView> auth() const { return view()->auth; }
@@ -175,7 +179,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
 
   // Does background work of compactions, for up to `records_max` changes. True if there is more to
   // do. Errors: those of the engine's reads, DataLoss.
-  absl::StatusOr<bool> CompactStep(size_t records_max);
+  absl::StatusOr<bool> CompactStep(size_t records_max, bool may_flush = true);
 
   // Frees space that compactions and deletes have left, and moves old values apart. A step may take
   // seconds. True if there is more to do. Errors: those of CompactStep.
@@ -194,6 +198,8 @@ class KvMachine final : public raft::StateMachine, public KvReader {
 
   // Flushes if a flush is due (KvMachineOptions). True if it flushed.
   bool FlushIfDue(base::TimePoint now);
+  // True if FlushIfDue or CompactStep is about to write some megabytes.
+  bool IsLargeFlushDue() const;
   // Promises: everything that was applied before is in the state after a crash, even if the log no
   // longer has it.
   void Flush();
@@ -224,6 +230,7 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   bool Commit();
   // Requires: the workbench is reserved.
   void PublishView();
+  bool has_many_unflushed() const;
   void TellObserver(const View& before) const;
 
   const KvMachineOptions options_;
@@ -247,8 +254,13 @@ class KvMachine final : public raft::StateMachine, public KvReader {
   // The size and number of the commands applied since the last flush.
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<uint64_t> unflushed_entries_{0};
-  // Used by the background thread only: when it first saw unflushed commands.
+  // AppliedRecord::written_bytes at the last flush.
+  std::atomic<int64_t> flushed_written_{0};
+  // Used by the background thread only: when it first saw unflushed commands, and since when
+  // written_bytes has had this value.
   std::optional<base::TimePoint> unflushed_since_;
+  base::TimePoint calm_since_;
+  int64_t seen_written_ = 0;
 };
 
 }  // namespace store

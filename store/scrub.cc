@@ -39,7 +39,8 @@ bool Scrub::Step(base::TimePoint now) {
   }
   counts_.bytes += done->bytes;
   *due_ += std::chrono::ceil<base::Duration>(Seconds(static_cast<double>(done->bytes) / rate));
-  if (!done->ends_pass) return *due_ < now && allowed == kStepBytesMax;
+  is_in_pass_ = !done->ends_pass;
+  if (is_in_pass_) return *due_ < now && allowed == kStepBytesMax;
   counts_.last_pass_ms = base::CalendarMs();
   due_ = std::max(*due_, now + options_.pause);
   return false;

@@ -41,6 +41,8 @@ class Scrub {
   // Reads as much as the rate allows since the last call, but only a small part at a time. True if
   // the rate allows more.
   bool Step(base::TimePoint now);
+  // True between the first and the last step of a pass.
+  bool is_in_pass() const { return is_in_pass_; }
 
   ScrubCounts counts() const;
 
@@ -49,6 +51,7 @@ class Scrub {
   KvMachine* const machine_;
   // The time at which the rate allows the next byte.
   std::optional<base::TimePoint> due_;
+  bool is_in_pass_ = false;
   mutable std::mutex mutex_;
   // Protected by mutex_.
   ScrubCounts counts_;

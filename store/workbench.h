@@ -53,6 +53,7 @@ struct KvMachine::Workbench {
     if (to >= kFormatOfCountedHistory) requests.retention()->CountHistory();
     if (to >= kFormatOfClock) requests.retention()->RecordClock();
     if (to >= kFormatOfReviews) requests.policies()->KeepReviews();
+    if (to >= kFormatOfSeats) requests.policies()->UseSeats();
   }
 
   void RenewView() {

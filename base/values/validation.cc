@@ -447,8 +447,12 @@ class Visit {
     const TreeNode::Child& child = node_.children[index];
     if (Visit(&run_, schema, node, child.line, explains_).Run()) return true;
     if (explains_ && run_.budget.Spend(kStepsPerMessage)) {
+      // An unknown name without a value may be the rest of a password, after a comma or a line end.
+      const bool is_empty = child.node->Is(TreeNode::kNull) ||
+                            (child.node->Is(TreeNode::kString) && child.node->text.empty());
+      const std::string_view name = is_empty && schema.allows_nothing ? "***" : child.name;
       run_.mistake.path.insert(
-          0, PointerStep(node_.Is(TreeNode::kArray) ? std::to_string(index) : child.name));
+          0, PointerStep(node_.Is(TreeNode::kArray) ? std::to_string(index) : name));
       // A property with the wrong constant usually tells that another alternative is meant.
       if (run_.progress != 1) run_.progress += 3;
     }

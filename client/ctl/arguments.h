@@ -280,6 +280,7 @@ struct PrefixArguments {
   bool partial = false;
   bool without_lease = false;
   bool exit_code = false;
+  bool masks = false;
   // Patterns as in .gitignore.
   std::vector<std::string> excluded;
   std::vector<std::string> unchecked;
@@ -291,6 +292,7 @@ struct PrefixArguments {
   bool propose = false;
   // Without stages, there is no rollout.
   datum::policy::Strategy strategy;
+  absl::Duration rollout_timeout = absl::InfiniteDuration();
   // Zero: the server's default.
   absl::Duration proposal_ttl;
   std::string bypass_reason;

@@ -58,6 +58,7 @@ void AddCommands(CLI::App* parent, Arguments* arguments) {
   add("Keys", {AddKeyVerbs, AddList, AddEdit, AddWatchVerb, AddSearch});
   add("Configuration", {AddApply, AddExport, AddDiff, AddCopy, AddHistory, AddRollback,
                         AddRetention, AddSync, AddApplications});
+  add("Secrets", {AddSecretVerbs});
   add("Checks and reviews", {AddPolicy, AddProposal, AddRollout});
   add("Leases and locks", {AddLeaseVerbs, AddSessionVerbs});
   add("Cluster", {AddEndpointVerbs, AddMemberVerbs, AddCluster, AddMaintenanceVerbs});

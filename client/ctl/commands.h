@@ -17,7 +17,8 @@ Declaration AddAccessVerbs, AddApplications, AddApply, AddArchive, AddCluster, A
     AddCopy, AddDiff, AddEdit, AddEndpointVerbs, AddExport, AddHistory, AddInspect, AddKeyVerbs,
     AddLeaseVerbs, AddList, AddMaintenanceVerbs, AddMemberVerbs, AddMirrorVerb, AddNacos,
     AddNacosMirror, AddNacosRights, AddPolicy, AddProposal, AddRetention, AddRollback, AddRollout,
-    AddSearch, AddSessionVerbs, AddSignOn, AddSnapshotVerbs, AddSwitch, AddSync, AddWatchVerb;
+    AddSearch, AddSecretVerbs, AddSessionVerbs, AddSignOn, AddSnapshotVerbs, AddSwitch, AddSync,
+    AddWatchVerb;
 
 // Adds them all, in the groups of --help.
 Declaration AddCommands;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "base/age/sealed.h"
 #include "base/status.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
@@ -78,7 +79,8 @@ void PrintRows(const HistoryResponse& history, const Arguments& arguments) {
                     : is_compacted   ? "compacted"
                                      : absl::StrCat(change.value_size())});
     std::vector<std::string>& row = rows.back();
-    const std::string value = arguments.hex ? HexEscaped(change.value()) : GoQuoted(change.value());
+    std::string value = arguments.hex ? HexEscaped(change.value()) : GoQuoted(change.value());
+    if (age::IsSealed(change.value())) value = "sealed";
     if (wanted.values) row.push_back(change.deleted() || is_compacted ? kNotKnown : value);
     if (wanted.prefix) row.push_back(change.key());
     if (is_table ? has_message : !change.message().empty()) row.push_back(change.message());

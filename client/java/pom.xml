@@ -16,6 +16,7 @@
     <!-- That of jetcd 0.8.5: all parts of gRPC in one program must have the same version. -->
     <grpc.version>1.70.0</grpc.version>
     <jackson.version>2.21.9</jackson.version>
+    <jagged.version>1.0.0</jagged.version>
     <protobuf.version>3.25.5</protobuf.version>
     <!-- The folder that holds proto/; imports are written from there. -->
     <datum.root>${project.basedir}/../..</datum.root>
@@ -52,6 +53,19 @@
       <groupId>com.fasterxml.jackson.dataformat</groupId>
       <artifactId>jackson-dataformat-yaml</artifactId>
       <version>${jackson.version}</version>
+    </dependency>
+    <!-- The jar has its own copy of this implementation of age. -->
+    <dependency>
+      <groupId>com.exceptionfactory.jagged</groupId>
+      <artifactId>jagged-framework</artifactId>
+      <version>${jagged.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>com.exceptionfactory.jagged</groupId>
+      <artifactId>jagged-x25519</artifactId>
+      <version>${jagged.version}</version>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.apache.tomcat</groupId>
@@ -157,6 +171,7 @@
               <artifactSet>
                 <includes>
                   <include>dev.datum:*</include>
+                  <include>com.exceptionfactory.jagged:*</include>
                   <include>io.grpc:*</include>
                   <include>io.perfmark:*</include>
                   <include>com.google.code.gson:*</include>
@@ -181,6 +196,10 @@
                 </filter>
               </filters>
               <relocations>
+                <relocation>
+                  <pattern>com.exceptionfactory</pattern>
+                  <shadedPattern>dev.datum.shaded.com.exceptionfactory</shadedPattern>
+                </relocation>
                 <relocation>
                   <pattern>io.grpc</pattern>
                   <shadedPattern>dev.datum.shaded.io.grpc</shadedPattern>

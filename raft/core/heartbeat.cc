@@ -51,7 +51,10 @@ void Core::CheckQuorum() {
   });
   if (is_fresh) leading_->unrivalled_until = now_ + election_timeout() / 2;
   if (heard) {
-    leading_->quorum_due = now_ + options_.heartbeat_interval;
+    // With the next heartbeat, so that an idle leader wakes once for both.
+    const base::TimePoint heartbeat_due = leading_->heartbeat_due;
+    leading_->quorum_due =
+        heartbeat_due > now_ ? heartbeat_due : now_ + options_.heartbeat_interval;
     pause_ignored_ = false;
     return;
   }

@@ -10,6 +10,11 @@
 #include "raft/core/core.h"
 
 namespace raft {
+namespace {
+
+constexpr size_t kIdleCacheBytes = 2 << 20;
+
+}  // namespace
 
 // This Effects must be written to disk, so it gets a write number.
 void Core::BeginWrite() {
@@ -66,7 +71,12 @@ void Core::OnPersisted(WriteNumber write) {
 // state is lost, committed and durable entries are evicted too, but only above twice the limit.
 // They are read from disk again when they are needed.
 void Core::EvictLog() {
-  log_.Evict(std::min(last_applied_, persisted_index_), options_.log_cache_bytes_max);
+  Index unneeded = std::min(last_applied_, persisted_index_);
+  log_.Evict(unneeded, options_.log_cache_bytes_max);
+  // Only a peer that lags needs many of these entries.
+  for (const auto& [peer, progress] : this->progress())
+    unneeded = std::min(unneeded, progress.match_index);
+  log_.Evict(unneeded, std::min(options_.log_cache_bytes_max, kIdleCacheBytes));
   log_.Evict(std::min(commit_index_, persisted_index_), 2 * options_.log_cache_bytes_max);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // answer_queue.h: a queue for work that would block the raft, log and apply threads: callbacks of
-// clients, which may read the state and write to connections, and reads of old log entries.
+// clients, which may read the state and write to connections.
 //
 // Threads: Push from any thread; the other methods from the answer threads.
 
@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 namespace raft {

@@ -111,7 +111,11 @@ void Driver::HandOutAnswers() {
 }
 
 base::TimePoint Driver::next_due() const {
-  return std::min({core_.next_due(), expire_due_, propose_due_, notices_.next_due(),
+  // If no request can expire, the next heartbeat wakes this thread soon enough.
+  const bool is_idle =
+      held_publishes_.empty() && reads_.size() == 0 && parts_.publishes->size() == 0;
+  const base::TimePoint expire_due = expire_due_ + (is_idle ? kExpireInterval : base::Duration());
+  return std::min({core_.next_due(), expire_due, propose_due_, notices_.next_due(),
                    reads_can_wait() ? ReadsDue() : base::kForever});
 }
 
@@ -282,7 +286,7 @@ void Driver::Refuse(const RefusedPublish& refused) {
 void Driver::FetchFromDisk(const Fetch& fetch) {
   Inbox* inbox = parts_.inbox;
   LogStore* log = parts_.log;
-  parts_.fetches->Push({[inbox, log, fetch] {
+  parts_.post_fetch([inbox, log, fetch] {
     absl::StatusOr<std::vector<EntryRef>> entries = log->Read(fetch.from, kFetchBytesMax);
     if (!entries.ok()) {
       LOG(ERROR) << "log not readable from_index=" << fetch.from << " peer=" << fetch.peer
@@ -290,7 +294,7 @@ void Driver::FetchFromDisk(const Fetch& fetch) {
       entries = std::vector<EntryRef>();
     }
     inbox->PushReport(Fetched{fetch.peer, fetch.from, *std::move(entries)});
-  }});
+  });
 }
 
 void Driver::Answer(PublishDone done, PublishOutcome::Kind kind) {

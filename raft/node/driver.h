@@ -43,7 +43,8 @@ class Driver {
     PublishTable* publishes;
     AnswerQueue* answers;  // callbacks of publishes, and of reads that failed
     AnswerQueue* reads;    // reads that may be served; each may be a long scan
-    AnswerQueue* fetches;  // reads of log entries from disk, one at a time for each peer
+    // Runs a read of log entries on another thread. Each peer has one at a time.
+    std::function<void(std::function<void()>)> post_fetch;
     SnapshotTransport* snapshots;
     NodeObserver* observer = nullptr;  // may be null
   };

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/log_values.h"
 #include "base/named_thread.h"
+#include "base/thread_pool.h"
 #include "glog/logging.h"
 #include "raft/node/driver.h"
 #include "raft/wire/codec.h"
@@ -48,7 +49,7 @@ class Node::Impl {
         applier_(options.self, ports.machine, &publishes_, &answers_, &inbox_, ports.shown),
         driver_(options, std::move(start),
                 {&inbox_, &sender_, ports.log, &log_writer_, &applier_, &publishes_, &answers_,
-                 &reads_, &fetches_, ports.snapshots, ports.observer},
+                 &reads_, std::bind_front(&Impl::PostFetch, this), ports.snapshots, ports.observer},
                 clock_->Now(), std::move(on_status)) {
     driver_.set_trace([](const std::string& line) { VLOG(1) << line; });
   }
@@ -71,7 +72,6 @@ class Node::Impl {
     });
     for (int i = 0; i < kAnswerThreads; ++i) StartAnswering("answers", &answers_);
     for (int i = 0; i < read_threads_; ++i) StartAnswering("reads", &reads_);
-    StartAnswering("log reads", &fetches_);
   }
 
   // Ends the threads in the order of the data path, so that none gets work after it has ended.
@@ -86,7 +86,7 @@ class Node::Impl {
     driver_.StopAll();
     answers_.Close();
     reads_.Close();
-    fetches_.Close();
+    fetch_thread_.Stop();
     if (answer_threads_.empty()) {
       while (answers_.RunSome() || reads_.RunSome()) continue;
     }
@@ -138,6 +138,11 @@ class Node::Impl {
     });
   }
 
+  void PostFetch(const std::function<void()>& fetch) {
+    // At a limit of processes, a slow Raft thread is better than a peer that never catches up.
+    if (!fetch_thread_.PostAlways(fetch)) fetch();
+  }
+
   base::TimePoint RaftTurn() {
     driver_.RunOnce(clock_->Now());
     inbox_.SetReadsCanWait(driver_.reads_can_wait());
@@ -154,8 +159,8 @@ class Node::Impl {
   PublishTable publishes_;
   AnswerQueue answers_{/*batch=*/128};
   // Small, because a read may take long.
-  AnswerQueue reads_{/*batch=*/8};
-  AnswerQueue fetches_{/*batch=*/1};
+  AnswerQueue reads_{/*batch=*/4};
+  base::ThreadPool fetch_thread_{"log reads", /*threads=*/1, /*jobs_max=*/1};
   LogWriter log_writer_;
   Applier applier_;
   Driver driver_;

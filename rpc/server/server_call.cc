@@ -247,6 +247,10 @@ void ServerCall::WhenCancelled(std::function<void()> on_cancel) const {
   cancel_hook_.Set(std::move(on_cancel));
 }
 
+void ServerCall::AfterOthers(const std::function<void()>& job) const {
+  loop_.IsCurrentThread() ? loop_.Run(job) : job();
+}
+
 bool ServerCall::SendAway(base::TimePoint hold_until) const {
   // etcd's clients for Go and Java use all endpoints in turn. Others stay with one, and are better
   // served by an answer.

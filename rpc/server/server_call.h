@@ -50,6 +50,7 @@ class ServerCall final : public ServerStream,
   bool cancelled() const override { return cancel_hook_.cancelled(); }
   void WhenCancelled(std::function<void()> on_cancel) const override;
   std::shared_ptr<MemoryAccount> account() const override { return memory_.account(); }
+  void AfterOthers(const std::function<void()>& job) const override;
   bool SendAway(base::TimePoint hold_until) const override;
   size_t Write(std::string message) override;
   size_t WriteShared(SharedMessage message) override;

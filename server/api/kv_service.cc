@@ -3,6 +3,7 @@
 #include "server/api/kv_service.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -19,6 +20,8 @@ namespace {
 
 // A larger answer is read again on a thread that small reads do not wait for.
 constexpr uint64_t kQuickAnswerBytes = 256 << 10;
+// One thread answers these gets, and each may wait for the disk.
+constexpr size_t kGetsTogetherMax = 16;
 
 bool MayTakeLong(const etcdserverpb::RangeRequest& /*range*/) { return false; }
 
@@ -129,9 +132,10 @@ void KvService::Range(const rpc::Call& call, etcdserverpb::RangeRequest request,
   if (AnswersAtOnce(call, request, done)) return;
   const bool serializable = request.serializable();
   const int64_t revision = request.revision();
-  Begin<etcdserverpb::RangeRequest>(
-      call, serializable, revision,
-      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call});
+  const bool is_get = !serializable && revision == 0 && request.range_end().empty();
+  auto read = NewRead(call, std::move(request), std::move(done));
+  if (is_get && gate_->MayAskLeader()) return BeginWithOthers(std::move(read));
+  Begin(serializable, revision, std::move(read));
 }
 
 bool KvService::AnswersAtOnce(const rpc::Call& call, const etcdserverpb::RangeRequest& request,
@@ -164,27 +168,65 @@ void KvService::Permit(const rpc::Call& call, etcdserverpb::RangeRequest request
 }
 
 template <typename Request>
-void KvService::Begin(const rpc::Call& call, bool serializable, int64_t revision,
-                      Read<Request> read) const {
-  auto shared = std::make_shared<Read<Request>>(std::move(read));
+auto KvService::NewRead(const rpc::Call& call, Request request, rpc::UnaryDone done) const
+    -> std::shared_ptr<Read<Request>> {
+  auto read = std::make_shared<Read<Request>>(Read<Request>{
+      std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call, {}});
   // The sender is copied here, because `call` is not in the CPU cache of the thread that reads.
-  std::optional<uint64_t> verified_in;
   if (const auto& known = call.identity(); known && !known->user.empty()) {
-    shared->caller.user = known->user;
-    shared->caller.token_revision = known->token_revision;
-    verified_in = known->version;
+    read->caller.user = known->user;
+    read->caller.token_revision = known->token_revision;
+    read->verified_in = known->version;
   }
-  // The sender must be valid in the state that is read. `call` is valid until `done` is called.
+  return read;
+}
+
+template <typename Request>
+void KvService::Begin(bool serializable, int64_t revision,
+                      std::shared_ptr<Read<Request>> read) const {
+  const rpc::Call& call = *read->call;
   gate_->ReadAt(call, serializable, revision, *state_,
-                [this, &call, verified_in, read = std::move(shared)](const absl::Status& ready) {
-                  if (!ready.ok()) return read->done(ready, "");
-                  if (!verified_in || *verified_in != state_->auth_version()) {
-                    auto caller = gate_->CallerOf(call);
-                    if (!caller.ok()) return read->done(caller.status(), "");
-                    read->caller = *std::move(caller);
-                  }
-                  Answer<Request>(read);
+                [this, read = std::move(read)](const absl::Status& ready) {
+                  ready.ok() ? Continue(read) : read->done(ready, "");
                 });
+}
+
+void KvService::BeginWithOthers(std::shared_ptr<Read<etcdserverpb::RangeRequest>> get) const {
+  thread_local Gets arrived;
+  const auto ask_leader = [this] {
+    if (arrived.empty()) return;
+    const base::TimePoint deadline =
+        std::ranges::max(arrived, {}, &Read<etcdserverpb::RangeRequest>::deadline)->deadline;
+    gate_->replica().ReadIndex(
+        deadline, std::bind_front(&KvService::ContinueAll, this, std::exchange(arrived, {})));
+  };
+  const rpc::Call& call = *get->call;
+  arrived.push_back(std::move(get));
+  if (arrived.size() == kGetsTogetherMax) return ask_leader();
+  if (arrived.size() == 1) call.AfterOthers(ask_leader);
+}
+
+void KvService::ContinueAll(const Gets& gets, raft::ReadOutcome outcome) const {
+  std::array<std::string_view, kGetsTogetherMax> keys;
+  std::ranges::transform(gets, keys.begin(),
+                         [](const auto& get) -> std::string_view { return get->request.key(); });
+  state_->PrefetchDatums({keys.data(), gets.size()});
+  const base::TimePoint now = gate_->Now();
+  for (const auto& get : gets) {
+    const absl::Status ready = gate_->StatusOfRead(outcome, get->deadline, now);
+    ready.ok() ? Continue(get) : get->done(ready, "");
+  }
+}
+
+template <typename Request>
+void KvService::Continue(const std::shared_ptr<Read<Request>>& read) const {
+  // The sender must be valid in the state that is read.
+  if (read->verified_in != state_->auth_version()) {
+    auto caller = gate_->CallerOf(*read->call);
+    if (!caller.ok()) return read->done(caller.status(), "");
+    read->caller = *std::move(caller);
+  }
+  Answer<Request>(read);
 }
 
 absl::StatusOr<bool> KvService::Encode(const Read<etcdserverpb::RangeRequest>& read,
@@ -331,9 +373,7 @@ void KvService::Txn(const rpc::Call& call, etcdserverpb::TxnRequest request,
   }
   const bool serializable = IsSerializable(request);
   const int64_t revision = NewestRevisionRead(request);
-  Begin<etcdserverpb::TxnRequest>(
-      call, serializable, revision,
-      {std::move(request), gate_->DeadlineOf(call), std::move(done), store::Caller(), &call});
+  Begin(serializable, revision, NewRead(call, std::move(request), std::move(done)));
 }
 
 void KvService::Compact(const rpc::Call& call, etcdserverpb::CompactionRequest request,

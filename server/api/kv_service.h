@@ -7,6 +7,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "rpc/handler.h"
 #include "server/api/answer_file.h"
@@ -56,10 +58,23 @@ class KvService {
     store::Caller caller;
     // Valid until `done` is called.
     const rpc::Call* call;
+    // The version of the rights by which `caller` was verified.
+    std::optional<uint64_t> verified_in;
   };
-  // Calls Answer when the state may be read and the caller is known, or ends the call.
+  using Gets = std::vector<std::shared_ptr<Read<etcdserverpb::RangeRequest>>>;
   template <typename Request>
-  void Begin(const rpc::Call& call, bool serializable, int64_t revision, Read<Request> read) const;
+  std::shared_ptr<Read<Request>> NewRead(const rpc::Call& call, Request request,
+                                         rpc::UnaryDone done) const;
+  // Calls Continue when the state may be read, or ends the call.
+  template <typename Request>
+  void Begin(bool serializable, int64_t revision, std::shared_ptr<Read<Request>> read) const;
+  // The same for a linearizable read of one key. Such reads that arrive together share their way
+  // through Raft, and their waits for the memory of the cache.
+  void BeginWithOthers(std::shared_ptr<Read<etcdserverpb::RangeRequest>> get) const;
+  void ContinueAll(const Gets& gets, raft::ReadOutcome outcome) const;
+  // Calls Answer if the caller is still known, or ends the call.
+  template <typename Request>
+  void Continue(const std::shared_ptr<Read<Request>>& read) const;
 
   // Reads and answers. If the answer is large, AnswerLarge does it.
   template <typename Request>

@@ -14,12 +14,14 @@ constexpr int kReportsOfTokenPerTtl = 4;
 
 }  // namespace
 
-void TokenReporter::Start(const base::Clock* clock) {
+void TokenReporter::Start(const base::Clock* clock, const State* state) {
   if (authenticator_->renewal() == base::Duration::zero()) return;
-  worker_.Repeat("tokens", [this, clock] {
+  const auto step = [this, clock, state] {
     ReportIfDue(clock->Now());
+    if (state->auth_enabled()) KeepAwake();
     return due_ - clock->Now();
-  });
+  };
+  worker_.Repeat("tokens", step, base::Worker::kUntilWoken);
 }
 
 void TokenReporter::ReportIfDue(base::TimePoint now) {

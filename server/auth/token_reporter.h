@@ -8,7 +8,7 @@
 // A member proposes at most ten reports in a TTL, and a token is in at most four of them. Requests
 // never wait for a report.
 //
-// Threads: its own.
+// Threads: its own, while authentication is on.
 
 #pragma once
 
@@ -25,8 +25,10 @@ class TokenReporter {
   TokenReporter(const Authenticator* authenticator, Replica* replica)
       : authenticator_(authenticator), replica_(replica) {}
 
-  // Starts a thread that calls ReportIfDue, if tokens are renewed. `clock` must outlive it.
-  void Start(const base::Clock* clock);
+  // Starts a thread that calls ReportIfDue, if tokens are renewed. Both must outlive it.
+  void Start(const base::Clock* clock, const State* state);
+  // Must be called after each commit with authentication on.
+  void KeepAwake() { worker_.KeepAwake(); }
   void Stop() { worker_.Stop(); }
   void Join() { worker_.Join(); }
   // If a report is lost, the next one has its tokens again.
@@ -36,7 +38,7 @@ class TokenReporter {
   const Authenticator* const authenticator_;
   Replica* const replica_;
   base::TimePoint due_ = base::TimePoint::min();
-  base::Worker worker_;
+  base::Worker worker_{/*lull=*/{}};
 };
 
 }  // namespace server

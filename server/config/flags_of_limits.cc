@@ -101,7 +101,7 @@ std::vector<Flag> MemoryFlags() {
       {"log-reserve-bytes", kGroup, "bytes", "268435456",
        "How much of the Raft log is kept for members that are behind. A member that needs older "
        "entries receives a snapshot. Without this flag, a smaller store keeps only its own size, "
-       "but at least 64 MiB.",
+       "but at least 16 MiB.",
        SetNumber(&Config::log_reserve_bytes)},
       {"snapshot-catchup-entries", kGroup, "number", "0",
        "The Raft log keeps at least this many entries, even if they need more than "

@@ -17,6 +17,7 @@ constexpr size_t kCompactStepRecords = 2000;
 // One step counts several hundred keys.
 constexpr int kCountSteps = 20;
 constexpr base::Duration kPause = std::chrono::milliseconds(50);
+constexpr base::Duration kTurnTime = std::chrono::milliseconds(400);
 constexpr base::Duration kLookInterval = std::chrono::milliseconds(500);
 // The free space is checked often, because a disk can fill at hundreds of MiB per second.
 constexpr base::Duration kSpaceLookInterval = std::chrono::milliseconds(50);
@@ -28,14 +29,10 @@ constexpr base::Duration kCalmAfter = std::chrono::seconds(30);
 constexpr size_t kPrefixesMax = 20;
 constexpr base::Duration kPrefixesPause = std::chrono::minutes(1);
 
-// A spare segment must not take the last free space. A flush at that moment would end the process.
-void PrepareSegment(Storage* storage) {
-  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage->directory->path());
-  if (space.ok() && space->free_bytes < 2 * store::RaftLogOptions().segment_bytes) return;
-  const absl::Status spare = storage->log->PrepareSegment();
-  LOG_IF(WARNING, !spare.ok()) << "log segment not prepared error="
-                               << base::Quoted(spare.message());
-}
+// The pauses of a member without writes.
+constexpr base::Duration kRest = std::chrono::seconds(1);
+constexpr base::Duration kSpaceRest = std::chrono::milliseconds(250);
+constexpr base::Duration kReclaimRest = std::chrono::seconds(2);
 
 // Unlike NodeStatus::steps_back, this stays true during an election.
 bool TakesNoEntries(const raft::NodeStatus& status) {
@@ -68,46 +65,75 @@ Upkeep::Upkeep(const Config& config, Storage* storage, raft::Node* node, SpaceWa
       scrub_({config.scrub_rate_bytes, config.scrub_pause}, storage->machine.get()) {}
 
 void Upkeep::Start(const base::Clock* clock) {
-  rounds_.Repeat("upkeep", [this, clock] { return Once(clock->Now()); });
-  space_checks_.Repeat("space", [this, clock] { return CheckSpace(clock->Now()); });
-  reclaims_.Repeat("reclaim", [this, clock] { return Reclaim(clock->Now()); });
-  prefix_measures_.Repeat("prefixes", [this] {
-    MeasurePrefixes();
-    return kPrefixesPause;
-  });
+  rounds_.Repeat("upkeep", [this, clock] { return Once(clock->Now()); }, kRest);
+  space_checks_.Repeat("space", [this, clock] { return CheckSpace(clock->Now()); }, kSpaceRest);
+  segments_.Repeat("log spare", [this] { return PrepareSegment(); }, base::Worker::kUntilWoken);
+  reclaims_.Repeat("reclaim", [this, clock] { return Reclaim(clock->Now()); }, kReclaimRest);
+}
+
+void Upkeep::KeepAwake() {
+  for (base::Worker* worker : Workers()) worker->KeepAwake();
 }
 
 void Upkeep::Stop() {
-  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_, &reclaims_})
-    worker->Stop();
+  for (base::Worker* worker : Workers()) worker->Stop();
 }
 
 void Upkeep::Join() {
-  for (base::Worker* worker : {&rounds_, &space_checks_, &prefix_measures_, &reclaims_})
-    worker->Join();
+  for (base::Worker* worker : Workers()) worker->Join();
+}
+
+base::Duration Upkeep::PrepareSegment() {
+  // A spare segment must not take the last free space. A flush at that moment would end the
+  // process.
+  constexpr uint64_t kFlushBytes = 64 << 20;
+  const absl::StatusOr<DiskSpace> space = ReadDiskSpace(storage_->directory->path());
+  if (space.ok() && space->free_bytes < store::RaftLogOptions().segment_bytes + kFlushBytes) {
+    segments_.KeepAwake();
+    return kPause;
+  }
+  const absl::Status spare = storage_->log->PrepareSegment();
+  LOG_IF(WARNING, !spare.ok()) << "log segment not prepared error="
+                               << base::Quoted(spare.message());
+  return kPause;
 }
 
 base::Duration Upkeep::Once(base::TimePoint now) {
   storage_->log->CloseReleased();
-  PrepareSegment(storage_);
   // Calls that wait for a compaction must end in time, even if the state is lost.
   compactions_->EndFinished(storage_->machine->dropped_to(), now);
   // A lost state needs no upkeep. On a full disk, a flush would end the process.
   if (storage_->machine->lost() || TakesNoEntries(node_->status())) return kPause;
-  const auto more = storage_->machine->CompactStep(kCompactStepRecords);
+  const bool waits = WaitsForItsTurn(now);
+  const auto more = storage_->machine->CompactStep(kCompactStepRecords, /*may_flush=*/!waits);
   LOG_IF(ERROR, !more.ok()) << "compaction failed error=" << base::Quoted(more.status().message());
   storage_->machine->SettleIfDue();
   bool counting = true;
   for (int i = 0; counting && i < kCountSteps; ++i) counting = storage_->machine->CountStep();
-  storage_->machine->FlushIfDue(now);
+  if (!waits) storage_->machine->FlushIfDue(now);
   const bool scrubbing = scrub_.Step(now);
+  if (scrub_.is_in_pass()) rounds_.KeepAwake();
   if (now >= look_due_) {
     look_due_ = now + kLookInterval;
     ReleaseLog();
     storage_->machine->CheckFiles().IgnoreError();  // damage makes the state count as lost
     if (state_is_current_ && !storage_->machine->fenced()) CompactIfDue(now);
   }
+  if (storage_->machine->dropped_to() < storage_->machine->compact_revision()) KeepAwake();
   return counting || scrubbing || (more.ok() && *more) ? base::Duration::zero() : kPause;
+}
+
+bool Upkeep::WaitsForItsTurn(base::TimePoint now) {
+  if (!storage_->machine->IsLargeFlushDue()) {
+    turn_at_.reset();
+  } else if (!turn_at_.has_value()) {
+    const auto is_before = [self = storage_->identity().member_id()](const store::Member& member) {
+      return member.id() < self;
+    };
+    turn_at_ =
+        now + kTurnTime * std::ranges::count_if(storage_->machine->membership().members, is_before);
+  }
+  return turn_at_ > now;
 }
 
 base::Duration Upkeep::CheckSpace(base::TimePoint now) {
@@ -128,6 +154,7 @@ base::Duration Upkeep::CheckSpace(base::TimePoint now) {
 }
 
 base::Duration Upkeep::Reclaim(base::TimePoint now) {
+  MeasurePrefixesIfDue(now);
   const int64_t dropped_to = storage_->machine->dropped_to();
   if (std::exchange(dropped_to_, dropped_to) != dropped_to) dropped_at_ = now;
   store::ReclaimLimits limits;
@@ -142,8 +169,9 @@ base::Duration Upkeep::Reclaim(base::TimePoint now) {
   return more.ok() && *more ? base::Duration::zero() : kReclaimPause;
 }
 
-void Upkeep::MeasurePrefixes() {
-  if (storage_->machine->lost()) return;
+void Upkeep::MeasurePrefixesIfDue(base::TimePoint now) {
+  if (now < prefixes_due_ || storage_->machine->lost()) return;
+  prefixes_due_ = now + kPrefixesPause;
   std::vector<store::PrefixSize> prefixes = storage_->machine->LargestPrefixes(kPrefixesMax);
   std::lock_guard lock(mutex_);
   prefixes_ = std::move(prefixes);

@@ -3,12 +3,14 @@
 // upkeep.h: regular work in the background: compaction, flushes, preparing the next log segment,
 // releasing old log segments, the scrub, and checking the free space.
 //
-// Threads: four of its own, which may wait for the disk.
+// Threads: up to four of its own, which may wait for the disk.
 
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "base/time.h"
@@ -46,6 +48,8 @@ class Upkeep {
 
   // `clock` must outlive Join.
   void Start(const base::Clock* clock);
+  // Must be called after each commit. Threads: any.
+  void KeepAwake();
   void Stop();
   void Join();
 
@@ -55,12 +59,17 @@ class Upkeep {
   // Checks the free space. Returns the pause before the next check. It has its own thread, because
   // the disk can fill up while Once waits for a flush.
   base::Duration CheckSpace(base::TimePoint now);
-  // Finds the prefixes whose keys need most space. It has its own thread, because Once must prepare
-  // log segments in time.
-  void MeasurePrefixes();
+  // Prepares the next log segment. It has its own thread, so that it never waits for a flush.
+  base::Duration PrepareSegment();
+  void MeasurePrefixesIfDue(base::TimePoint now);
   // Frees disk space. It has its own thread, because a step may take seconds.
   base::Duration Reclaim(base::TimePoint now);
+  // All members would flush at the same moment. They take turns, so that a quorum is free.
+  bool WaitsForItsTurn(base::TimePoint now);
   void ReleaseLog();
+  std::array<base::Worker*, 4> Workers() {
+    return {&rounds_, &space_checks_, &segments_, &reclaims_};
+  }
   // Proposes the next automatic compaction if it is due.
   void CompactIfDue(base::TimePoint now);
 
@@ -79,17 +88,19 @@ class Upkeep {
   std::atomic<bool> state_is_current_{false};
   std::atomic<uint64_t> kept_after_ = UINT64_MAX;
   base::TimePoint look_due_;
+  std::optional<base::TimePoint> turn_at_;
   // Used by CheckSpace.
   bool steps_back_ = false;
   // Used by Reclaim: the last compaction that has ended, and when it saw that.
   int64_t dropped_to_ = 0;
   base::TimePoint dropped_at_;
+  base::TimePoint prefixes_due_;
   mutable std::mutex mutex_;
   std::vector<store::PrefixSize> prefixes_;  // guarded by mutex_
 
   base::Worker rounds_;
   base::Worker space_checks_;
-  base::Worker prefix_measures_;
+  base::Worker segments_;
   base::Worker reclaims_;
 };
 

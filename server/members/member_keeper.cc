@@ -62,10 +62,11 @@ void MemberKeeper::Stop() {
 
 void MemberKeeper::Start(bool abstaining) {
   if (abstaining) LogAbstaining(true, /*votes=*/false);
-  worker_.Repeat("members", [this] {
+  const auto step = [this] {
     RunOnce(parts_.clock->Now());
     return std::chrono::milliseconds(20);
-  });
+  };
+  worker_.Repeat("members", step, /*rest=*/std::chrono::milliseconds(250));
 }
 
 void MemberKeeper::RunOnce(base::TimePoint now) {

@@ -52,7 +52,12 @@ class MemberKeeper {
   MemberKeeper(std::string name, Parts parts) : name_(std::move(name)), parts_(std::move(parts)) {}
 
   // Must be called when the addresses of peers have changed.
-  void OnNews() { news_ = true; }
+  void OnNews() {
+    news_ = true;
+    KeepAwake();
+  }
+  // Must be called after each commit.
+  void KeepAwake() { worker_.KeepAwake(); }
   // Must be called when another member refuses messages from this one.
   void OnRefused(const std::string& why);
   // Calls `done` when this member learns of its removal, at the deadline, or after Stop.

@@ -48,18 +48,21 @@ SnapshotReceiver::SnapshotReceiver(std::string directory, const base::Clock* clo
       arrived_(std::move(arrived)),
       old_state_(std::move(old_state)),
       clock_(clock),
-      jobs_(kJobsMax),
       last_heard_(clock->Now()),
-      next_number_(base::EntropySeed()) {
+      next_number_(base::EntropySeed()),
+      jobs_("state in", /*threads=*/1, kJobsMax) {
   std::error_code ignored;
   std::filesystem::remove_all(taken_, ignored);
 }
 
 void SnapshotReceiver::Start() {
-  thread_.Start("state in", [this] { jobs_.Run(); });
-  expiry_.Start("state expiry", [this] {
-    while (!expiry_.StopsWithin(kExpireInterval)) Expire();
-  });
+  const auto step = [this] {
+    Expire();
+    // The files of a transfer stay across restarts.
+    if (std::error_code ignored; std::filesystem::exists(directory_, ignored)) expiry_.KeepAwake();
+    return kExpireInterval;
+  };
+  expiry_.Repeat("state expiry", step, base::Worker::kUntilWoken);
 }
 
 void SnapshotReceiver::Expire() {
@@ -87,6 +90,7 @@ void SnapshotReceiver::Handle(
         if (!allowed.ok()) return done(allowed, "");
         const bool posted = jobs_.Post([this, handler, request = std::move(request), done] {
           absl::StatusOr<std::string> answer = (this->*handler)(request);
+          expiry_.KeepAwake();
           if (answer.ok()) return done(absl::OkStatus(), *std::move(answer));
           LOG(WARNING) << "snapshot refused error=" << base::Quoted(answer.status().message());
           done(answer.status(), "");
@@ -218,12 +222,13 @@ absl::StatusOr<std::string> SnapshotReceiver::Take(uint64_t staged) {
 
 // The caller must not wait for the disk, so a job does the work.
 void SnapshotReceiver::Discard(uint64_t staged) {
-  jobs_.PostAlways([this, staged] {
+  const auto discard = [this, staged] {
     std::lock_guard lock(transfer_mutex_);
     if (!transfer_ || transfer_->number != staged) return;
     LOG(INFO) << "snapshot discarded cause=\"it is no longer needed\"";
     Abandon();
-  });
+  };
+  if (!jobs_.PostAlways(discard)) discard();
 }
 
 // Requires: transfer_mutex_ is held.

@@ -21,9 +21,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/file.h"
-#include "base/job_queue.h"
-#include "base/named_thread.h"
 #include "base/progress.h"
+#include "base/thread_pool.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "base/worker.h"
@@ -58,12 +57,10 @@ class SnapshotReceiver {
   // The memory for pieces that wait for the disk. Requires: Start was not called yet.
   void set_window_bytes(uint64_t bytes) { window_pieces_ = static_cast<uint32_t>(bytes >> 20U); }
 
-  // Starts the thread that runs the handlers.
   void Start();
   // Returns when all calls that have begun are answered.
   void Stop() {
     jobs_.Stop();
-    thread_.Join();
     expiry_.Stop();
     expiry_.Join();
   }
@@ -106,7 +103,6 @@ class SnapshotReceiver {
   const base::Clock* const clock_;
   base::PosixFileSystem files_;
 
-  base::JobQueue jobs_;
   std::mutex transfer_mutex_;
   std::optional<Transfer> transfer_;
   base::TimePoint last_heard_;
@@ -117,8 +113,8 @@ class SnapshotReceiver {
   base::TimePoint installed_by_ = base::TimePoint::min();
   // That of the old state at the last Expire.
   std::optional<raft::Index> applied_;
-  base::NamedThread thread_;
-  base::Worker expiry_;
+  base::Worker expiry_{/*lull=*/{}};
+  base::ThreadPool jobs_;
 };
 
 }  // namespace server

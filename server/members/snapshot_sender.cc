@@ -38,14 +38,9 @@ SnapshotSender::SnapshotSender(SnapshotSenderOptions options, rpc::Dialer* diale
   }
 }
 
-void SnapshotSender::Start() {
-  for (base::JobQueue* jobs : {&to_voters_, &to_voters_, &to_learners_, &to_learners_}) {
-    threads_.emplace_back("state out", [jobs] { jobs->Run(); });
-  }
-}
-
 void SnapshotSender::Join() {
-  for (base::NamedThread& thread : threads_) thread.Join();
+  to_voters_.Stop();
+  to_learners_.Stop();
 }
 
 void SnapshotSender::SendSnapshot(raft::NodeId peer, raft::Term term, Done done) {
@@ -54,8 +49,8 @@ void SnapshotSender::SendSnapshot(raft::NodeId peer, raft::Term term, Done done)
   {
     std::lock_guard lock(mutex_);
     if (!stopped_ && busy_.try_emplace(peer).second) {
-      base::JobQueue& jobs = address->is_learner ? to_learners_ : to_voters_;
-      return jobs.PostAlways([this, peer, term, done = std::move(done)] {
+      base::ThreadPool& jobs = address->is_learner ? to_learners_ : to_voters_;
+      const bool posted = jobs.Post([this, peer, term, done] {
         absl::StatusOr<raft::LogPosition> outcome = Send(peer, term);
         std::unique_lock busy_lock(mutex_);
         // The client's destructor waits for the raft thread, so it must run without the lock.
@@ -63,6 +58,8 @@ void SnapshotSender::SendSnapshot(raft::NodeId peer, raft::Term term, Done done)
         busy_lock.unlock();
         done(std::move(outcome));
       });
+      if (posted) return;
+      busy_.erase(peer);
     }
   }
   done(absl::UnavailableError("another snapshot is being sent to this peer, or the server stops"));
@@ -72,8 +69,6 @@ void SnapshotSender::Stop() {
   std::unique_lock lock(mutex_);
   stopped_ = true;
   changed_.notify_all();
-  to_voters_.Stop();
-  to_learners_.Stop();
   const auto busy = busy_;
   // Cancel waits for the raft thread, which may need the lock in SendSnapshot.
   lock.unlock();

@@ -21,8 +21,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/job_queue.h"
-#include "base/named_thread.h"
+#include "base/thread_pool.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "raft/node/ports.h"
@@ -54,7 +53,6 @@ class SnapshotSender final : public raft::SnapshotTransport {
   void SendSnapshot(raft::NodeId peer, raft::Term term, Done done) override;
   void Discard(uint64_t staged) override { discard_(staged); }
 
-  void Start();
   // Pending transfers end with Cancelled.
   void Stop();
   void Join();
@@ -71,9 +69,6 @@ class SnapshotSender final : public raft::SnapshotTransport {
   const DiscardStaged discard_;
   const base::SystemClock clock_;
 
-  // One job for each peer that needs a snapshot.
-  base::JobQueue to_voters_{std::numeric_limits<size_t>::max()};
-  base::JobQueue to_learners_{std::numeric_limits<size_t>::max()};
   std::mutex mutex_;
   std::condition_variable changed_;
   bool stopped_ = false;
@@ -83,7 +78,9 @@ class SnapshotSender final : public raft::SnapshotTransport {
   base::TimePoint sent_until_;
   base::TimePoint sent_to_voter_at_ = base::TimePoint::min();
 
-  std::vector<base::NamedThread> threads_;
+  // One job for each peer that needs a snapshot.
+  base::ThreadPool to_voters_{"state out", 2, std::numeric_limits<size_t>::max()};
+  base::ThreadPool to_learners_{"state out", 2, std::numeric_limits<size_t>::max()};
 };
 
 }  // namespace server

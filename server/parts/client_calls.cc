@@ -59,6 +59,10 @@ ClientCalls::ClientCalls(LocalMember* member, std::shared_ptr<const Tokens> toke
       static_cast<int64_t>(member->config.answer_memory_bytes + member->config.rpc_memory_bytes);
   member->storage->machine->set_answer_room(
       [this, answers_max] { return answers_max - static_cast<int64_t>(answer_memory.bytes()); });
+  const auto on_change = [this](const auto&...) {
+    if (member_->state.auth_enabled()) token_reporter_.KeepAwake();
+  };
+  member->Observe({on_change, on_change});
   AddCheck([this] { answer_memory.EndOverdue(member_->clock.Now()); });
   AddCheck([this] { clocks_.AskIfDue(member_->clock.Now()); });
   if (member->config.root_password_file.empty()) return;
@@ -109,7 +113,7 @@ void ClientCalls::Seal() {
 
 void ClientCalls::Start() {
   sign_on.Start(&member_->state);
-  token_reporter_.Start(&member_->clock);
+  token_reporter_.Start(&member_->clock, &member_->state);
   if (root_keeper_ != nullptr) root_keeper_->Start();
   checker_.Repeat("deadlines", [this] {
     for (const std::function<void()>& check : checks_) check();

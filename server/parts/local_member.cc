@@ -154,6 +154,7 @@ void LocalMember::FollowState() {
         if (!config.IsStandby()) trail.SaveIfFirstWrite(numbers.revision);
         metrics.OnCommit(batch, numbers);
         leases.OnCommit(batch, numbers);
+        KeepAwake();
         for (const Observer& observer : observers_) observer.on_commit(batch);
       });
   storage->machine->set_on_installed([this] {
@@ -161,6 +162,7 @@ void LocalMember::FollowState() {
     if (trail.Follow(storage->machine->applied(), storage->machine->revision())) keeper.OnNews();
     leases.Load(storage->machine->Leases().value_or(store::LeaseTtls()),
                 storage->machine->applied());
+    KeepAwake();
     for (const Observer& observer : observers_) observer.on_installed();
   });
   // The lease file of an abstaining member is removed, because acknowledged renewals may be missing
@@ -195,6 +197,11 @@ void LocalMember::OnStatus(const raft::NodeStatus& status) {
   if (status.has_later_boot) EndBecause(kOlderCopy);
   transfers.EndFinished(status, clock.Now());
   leases.Wake();
+}
+
+void LocalMember::KeepAwake() {
+  keeper.KeepAwake();
+  upkeep.KeepAwake();
 }
 
 void LocalMember::BookEntries(std::span<const raft::EntryRef> entries) {
@@ -295,7 +302,6 @@ void LocalMember::Start() {
     peers.SetPeers(book.Peers());
     node.Start();
     snapshots_in.Start();
-    snapshots_out.Start();
     keeper.Start(starts_abstaining_);
   }
   upkeep.Start(&clock);

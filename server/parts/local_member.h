@@ -124,6 +124,7 @@ class LocalMember {
   rpc::Registry peer_registry;
 
  private:
+  void KeepAwake();
   void OnStatus(const raft::NodeStatus& status);
   void EndBecause(const std::string& why);
   void FollowState();

@@ -42,6 +42,8 @@ constexpr char kNamingTask[] = "the history has no id yet";
 // Short, because a member that has lost its directory listens only briefly before it founds a
 // cluster.
 constexpr base::Duration kWatchPause = std::chrono::milliseconds(100);
+constexpr base::Duration kLookRest = std::chrono::milliseconds(200);
+constexpr base::Duration kTendRest = std::chrono::milliseconds(500);
 constexpr base::Duration kStartingPause = std::chrono::milliseconds(10);
 constexpr base::Duration kDeletionTime = std::chrono::seconds(1);
 constexpr base::Duration kWantedFilesPause = std::chrono::seconds(10);
@@ -82,6 +84,8 @@ RivalWatch::RivalWatch(Parts parts, start::Notes notes)
   if (facts_.roster().ancestry().id() == 0) member_.start_tasks.Begin(kNamingTask);
   awaits_voters_ = start::AwaitsVoters(facts_);
   if (awaits_voters_) member_.start_tasks.Begin(kGrowthTask);
+  const auto on_change = [this](const auto&...) { tending_.KeepAwake(); };
+  member_.Observe({on_change, on_change});
   UpdateGate();
 }
 
@@ -91,8 +95,8 @@ void RivalWatch::UpdateGate() const {
 
 void RivalWatch::Start() {
   if (member_.config.IsStandby()) return;
-  looks_.Repeat("looks", [this] { return Look(); });
-  tending_.Repeat("history", [this] { return Tend(); });
+  looks_.Repeat("looks", [this] { return Look(); }, kLookRest);
+  tending_.Repeat("history", [this] { return Tend(); }, kTendRest);
 }
 
 void RivalWatch::Stop() {
@@ -110,8 +114,10 @@ void RivalWatch::Inspect(rpc::UnaryDone done) {
   if (member_.config.IsStandby())
     return done(absl::FailedPreconditionError("datum: a standby has no members"), "");
   std::unique_lock lock(mutex_);
-  if (!is_stopped_ && inspections_.size() < kInspectionsMax)
-    return inspections_.push_back(std::move(done));
+  if (!is_stopped_ && inspections_.size() < kInspectionsMax) {
+    inspections_.push_back(std::move(done));
+    return looks_.KeepAwake();
+  }
   const WireError error = is_stopped_ ? WireError::kStopped : WireError::kTooManyRequests;
   lock.unlock();
   done(ErrorStatus(error), "");
@@ -171,15 +177,24 @@ std::optional<base::Duration> RivalWatch::Look() {
   // Connected members are not asked while all is well. Without a leader, their answers count for
   // the quorum.
   std::vector<std::string> connected;
+  bool are_all_connected = false;
   if (member_.replica.status().leader != raft::kNobody && inspections == 0 && !has_moves_ &&
       !advice_since_) {
     const Membership membership = member_.state.membership();
+    are_all_connected = true;
     for (const auto& [id, member] : membership.members) {
       // The member of a cluster of one does not ask its own URL, because a copy of it harms nobody.
       if (membership.members.size() == 1 ||
-          (member_.peers.IncomingUuid(id).has_value() && !member_.peers.IsAtFormerUrl(id)))
+          (member_.peers.IncomingUuid(id).has_value() && !member_.peers.IsAtFormerUrl(id))) {
         connected.insert(connected.end(), member.peer_urls.begin(), member.peer_urls.end());
+      } else if (id != member_.peers.identity().self) {
+        are_all_connected = false;
+      }
     }
+  }
+  if (!are_all_connected) {
+    looks_.KeepAwake();
+    tending_.KeepAwake();
   }
   std::optional<start::Facts> facts;
   const auto reconsider = [&](const std::vector<std::string>& left_out) {
@@ -325,6 +340,7 @@ base::Duration RivalWatch::Tend() {
   }
   if (is_ready && !std::exchange(has_tidied_, true)) TidyUp(facts);
   AnswerWantedFiles();
+  if (!is_ready) tending_.KeepAwake();
   return has_id || has_tidied_ ? kWatchPause : kStartingPause;
 }
 

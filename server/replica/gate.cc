@@ -346,13 +346,23 @@ void Gate::ReadAt(const rpc::Call& call, bool serializable, int64_t revision, co
 raft::ReadDone Gate::Reader(base::TimePoint deadline,
                             std::function<void(absl::Status)> read) const {
   return [this, deadline, read = std::move(read)](raft::ReadOutcome outcome) {
-    if (stopping_) return read(ErrorStatus(WireError::kStopped));
-    // The client no longer waits, so the read is skipped.
-    if (outcome == raft::ReadOutcome::kReady && clock_->Now() >= deadline) {
-      outcome = raft::ReadOutcome::kTimedOut;
-    }
-    read(outcome == raft::ReadOutcome::kReady ? absl::OkStatus() : FromRead(outcome));
+    read(StatusOfRead(outcome, deadline, clock_->Now()));
   };
+}
+
+absl::Status Gate::StatusOfRead(raft::ReadOutcome outcome, base::TimePoint deadline,
+                                base::TimePoint now) const {
+  if (stopping_) return ErrorStatus(WireError::kStopped);
+  // The client no longer waits, so the read is skipped.
+  if (outcome == raft::ReadOutcome::kReady && now >= deadline)
+    outcome = raft::ReadOutcome::kTimedOut;
+  return outcome == raft::ReadOutcome::kReady ? absl::OkStatus() : FromRead(outcome);
+}
+
+bool Gate::MayAskLeader() const {
+  const raft::NodeStatus status = replica_->status();
+  return status.leader != raft::kNobody && CheckInCharge().ok() &&
+         CheckServed(status, /*is_local=*/false).ok();
 }
 
 void Gate::FillHeader(etcdserverpb::ResponseHeader* header) const {

@@ -71,6 +71,11 @@ class Gate {
   void ReadWhileLed(base::TimePoint deadline, std::function<void(absl::Status)> read) const;
   // True if a serializable read need not wait, and would not be refused.
   bool MayReadAtOnce(const rpc::Call& call) const;
+  // True if Read would pass any linearizable read on to Replica::ReadIndex now.
+  bool MayAskLeader() const;
+  // What Read makes of the outcome of that.
+  absl::Status StatusOfRead(raft::ReadOutcome outcome, base::TimePoint deadline,
+                            base::TimePoint now) const;
 
   // From now on, pending and new requests end with the error that the server stops.
   void BeginStop() { stopping_ = true; }

@@ -68,6 +68,9 @@ class MachineState : public State {
                                     store::Pieces* pieces) const override {
     return machine_->EncodeCached(request, raft_term, pieces, caller);
   }
+  void PrefetchDatums(std::span<const std::string_view> keys) const override {
+    machine_->PrefetchDatums(keys);
+  }
   absl::StatusOr<std::unique_ptr<store::RangePages>> OpenPages(
       const store::Caller& caller, const etcdserverpb::RangeRequest& request) const override {
     return machine_->OpenPages(request, caller);

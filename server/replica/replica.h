@@ -9,7 +9,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -67,6 +69,8 @@ class State {
   virtual absl::StatusOr<bool> EncodeCached(const store::Caller& caller,
                                             const etcdserverpb::RangeRequest& request,
                                             uint64_t raft_term, store::Pieces* pieces) const = 0;
+  // A hint that these keys are read next.
+  virtual void PrefetchDatums(std::span<const std::string_view> keys) const {}
   // Range, page by page (store/kv/range_pages.h).
   virtual absl::StatusOr<std::unique_ptr<store::RangePages>> OpenPages(
       const store::Caller& caller, const etcdserverpb::RangeRequest& request) const = 0;

@@ -81,6 +81,12 @@ std::string Fixed64(uint64_t number) {
 
 // An older release would restore the keys without the rules and policies that protect them.
 base::Format FormatForReaders(const View& view) {
+  const auto is_open_undo = [](const auto& each) {
+    const Proposal& proposal = each.second->proposal();
+    return proposal.undoes() != 0 && proposal.state() == Proposal::OPEN;
+  };
+  if (std::ranges::any_of(view.policy->proposals, is_open_undo)) return kFormatOfSeats;
+  if (std::ranges::any_of(view.policy->policies->all(), Seals)) return kFormatOfSecrets;
   // It would also take the gaps of a trim for damage.
   if (TrimmedTo(view.trims()) > view.numbers.compact_revision) return kFormatOfTrims;
   if (std::ranges::any_of(view.policy->policies->all(), IsWider)) return kFormatOfWiderPolicies;

@@ -28,10 +28,11 @@ absl::StatusOr<uint64_t> HashContent(const Backing& backing, const AppliedRecord
   ASSIGN_OR_RETURN(const uint32_t datums,
                    HashKeySpace(KeySpace(&state, history), state, kNewest, backing.spool_path));
   hash.Fold(datums);
-  const auto fold_change = [&](int64_t revision, const Change& change) {
-    hash.Fold(static_cast<uint64_t>(revision));
+  const auto fold_change = [&](Revision revision, const Change& change) {
+    hash.Fold(static_cast<uint64_t>(revision.main));
     hash.Fold(change.key);
     hash.Fold(change.datum.value);
+    return true;
   };
   RETURN_IF_ERROR(history.ForEachChange(std::max<int64_t>(numbers.compact_revision, 0),
                                         numbers.revision, fold_change));

@@ -100,6 +100,7 @@ absl::Status VersionExport::SortLive() {
   };
   RETURN_IF_ERROR(view_.keys().WithoutValues().Scan({}, kNewest, add_unchanged));
   RETURN_IF_ERROR(added);
+  if (*view_.backing->compaction.dropped_to() >= compact_revision_) return SortKept();
 
   const History history(view_.backing->engine.get(), view_.backing->compaction.dropped_to());
   return ForEachChange(compact_revision_ + 1, [&](Revision revision, const Change& change, size_t) {
@@ -110,6 +111,27 @@ absl::Status VersionExport::SortLive() {
     RETURN_IF_ERROR(added);
     return CountSteps(1);
   });
+}
+
+absl::Status VersionExport::SortKept() {
+  // The view can be older than the compaction's copies.
+  const std::unique_ptr<Cursor> kept = view_.backing->engine->NewCursor(Family::kKept, {});
+  const std::string end = RevisionKey({view_.numbers.revision + 1, 0});
+  for (kept->Seek(RevisionKey({compact_revision_ + 1, 0})); kept->Valid() && kept->key() < end;
+       kept->Next()) {
+    ASSIGN_OR_RETURN(const Datum datum, DecodeDatum(kept->value()));
+    absl::Status added = CountSteps(1);
+    const auto add = [&](std::string_view successor) {
+      const absl::StatusOr<Change> change = DecodeChange(successor);
+      added = change.status();
+      if (added.ok() && !IsTrimmed(view_.trims(), change->key, DecodeRevision(kept->key().data())))
+        added = AddLive(change->key, datum);
+    };
+    if (added.ok() && datum.mod_revision.main <= compact_revision_)
+      RETURN_IF_ERROR(view_.reader->Get(Family::kRevision, kept->key(), add).status());
+    RETURN_IF_ERROR(added);
+  }
+  return kept->status();
 }
 
 absl::Status VersionExport::AddLive(std::string_view key, const Datum& datum) {

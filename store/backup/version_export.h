@@ -48,6 +48,8 @@ class VersionExport {
 
   absl::Status ForEachChange(int64_t from, VisitChange visit) const;
   absl::Status SortLive();
+  // After the compaction's work, `kept` has all live versions that were replaced since.
+  absl::Status SortKept();
   absl::Status AddLive(std::string_view key, const Datum& datum);
   absl::Status FillLive(const SortedSpool::Item& item, Pass* pass);
   // True if this trimmed change has made the version that was current at the trim.

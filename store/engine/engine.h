@@ -131,6 +131,8 @@ class Engine : public Reader {
 
   // Promises: all earlier writes survive a crash, unless the engine is damaged.
   virtual void Flush() = 0;
+  // While a cache above has all live values, the files of `value` need not be in the page cache.
+  virtual void NoteValuesCached(bool are_cached) {}
 
   // DataLoss after a write, a flush or background work has found damage. Reads do not set it.
   virtual absl::Status damage() const = 0;

@@ -21,6 +21,7 @@
 #include "rocksdb/listener.h"
 #include "rocksdb/options.h"
 #include "rocksdb/utilities/checkpoint.h"
+#include "store/engine/rocks_direct.h"
 #include "store/engine/rocks_dropper.h"
 #include "store/engine/rocks_files.h"
 #include "store/engine/rocks_format.h"
@@ -77,13 +78,18 @@ class DamageNote {
 // consistency between the families (facebook/rocksdb#11148).
 class BackgroundListener final : public rocksdb::EventListener {
  public:
-  // Both must outlive the database.
-  BackgroundListener(DamageNote* note, WriteGate* gate, std::function<void()> before_durable)
-      : note_(note), gate_(gate), before_durable_(std::move(before_durable)) {}
+  // All must outlive the database.
+  BackgroundListener(const RocksOptions* options, const std::atomic<bool>* values_are_cached,
+                     DamageNote* note, WriteGate* gate)
+      : options_(*options), values_are_cached_(values_are_cached), note_(note), gate_(gate) {}
 
+  void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& file) override {
+    if (*values_are_cached_ && file.cf_name == FamilyName(Family::kValue))
+      ChooseDirectWrites(file.file_path, options_.direct_bytes);
+  }
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
-    if (before_durable_ && file.reason == rocksdb::TableFileCreationReason::kFlush)
-      before_durable_();
+    if (options_.before_durable && file.reason == rocksdb::TableFileCreationReason::kFlush)
+      options_.before_durable();
   }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     note_->Take("RocksDB's background work", *error);
@@ -93,9 +99,10 @@ class BackgroundListener final : public rocksdb::EventListener {
   }
 
  private:
+  const RocksOptions& options_;
+  const std::atomic<bool>* const values_are_cached_;
   DamageNote* const note_;
   WriteGate* const gate_;
-  const std::function<void()> before_durable_;
 };
 
 bool LosesRecords(Family family) {
@@ -173,7 +180,7 @@ class RocksEngine::Database {
     descriptors.emplace_back(rocksdb::kDefaultColumnFamilyName, PortableFamilyOptions());
     rocksdb::DBOptions options = DatabaseOptions(options_);
     options.listeners = {
-        std::make_shared<BackgroundListener>(&note_, &gate_, options_.before_durable)};
+        std::make_shared<BackgroundListener>(&options_, &values_are_cached, &note_, &gate_)};
     rocksdb::DB* db = nullptr;
     const rocksdb::Status status =
         rocksdb::DB::Open(options, options_.directory, descriptors, &all_handles_, &db);
@@ -280,6 +287,7 @@ class RocksEngine::Database {
                                 << base::Quoted(status.ToString());
   }
 
+  std::atomic<bool> values_are_cached = false;
   // The bound of DropValuesBelow for which TidyStep has last read the family.
   std::array<std::string, kFamilyCount> tidied_values_below;
   // The sequence number at the first call of an unfinished Sweep, or 0.
@@ -391,6 +399,8 @@ std::shared_ptr<const Reader> RocksEngine::NewView() const {
 }
 
 void RocksEngine::Flush() { database_->Flush(); }
+
+void RocksEngine::NoteValuesCached(bool are_cached) { database_->values_are_cached = are_cached; }
 
 absl::Status RocksEngine::damage() const { return database_->note().damage(); }
 

@@ -41,6 +41,8 @@ struct RocksOptions {
   // The size of a block, and of a file that a compaction writes.
   size_t block_bytes = 16 << 10;
   size_t file_bytes = 64 << 20;
+  // The size of a write past the page cache. A multiple of 4 KiB.
+  size_t direct_bytes = 1 << 20;
   // If not 0, values of this size go into blob files. Only tests/bench/store sets it: checkpoints
   // and the scrub do not know these files.
   size_t blob_bytes_min = 0;
@@ -68,6 +70,7 @@ class RocksEngine final : public Engine {
   void Write(std::span<const WriteOperation> operations) override;
   std::shared_ptr<const Reader> NewView() const override;
   void Flush() override;
+  void NoteValuesCached(bool are_cached) override;
   absl::StatusOr<bool> GetPersisted(Family family, std::string_view key,
                                     OnValue on_value) const override;
   void DropKeysBelow(Family family, std::string_view bound) override;

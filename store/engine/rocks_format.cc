@@ -10,6 +10,7 @@
 #include "rocksdb/env.h"
 #include "rocksdb/file_system.h"
 #include "rocksdb/version.h"
+#include "store/engine/rocks_direct.h"
 
 namespace store {
 
@@ -36,7 +37,9 @@ class WithoutOptionsFiles final : public rocksdb::FileSystemWrapper {
                                     rocksdb::IODebugContext* debug) override {
     if (path.substr(path.rfind('/') + 1).starts_with("OPTIONS-") && path.ends_with(".dbtmp"))
       return rocksdb::IOStatus::NotSupported("Datum needs no OPTIONS file");
-    return target()->NewWritableFile(path, options, file, debug);
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok()) *file = WithChosenWrites(path, std::move(*file));
+    return status;
   }
 };
 
@@ -72,6 +75,7 @@ rocksdb::DBOptions PortableDatabaseOptions() {
   database.write_dbid_to_manifest = false;
   database.wal_compression = rocksdb::kNoCompression;
   database.recycle_log_file_num = 0;
+  database.manifest_preallocation_size = 64 << 10;
   static rocksdb::Env* const kEnv =
       rocksdb::NewCompositeEnv(std::make_shared<WithoutOptionsFiles>()).release();
   database.env = kEnv;

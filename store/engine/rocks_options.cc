@@ -110,7 +110,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const RocksOptions& op
   }
   if (family == Family::kDatum || family == Family::kDeleted || family == Family::kPresence) {
     // With this filter, a lookup of a missing key takes 1.0 us instead of 3.5 us.
-    result.memtable_prefix_bloom_size_ratio = 0.02;
+    result.memtable_prefix_bloom_size_ratio = 0.005;
     result.memtable_whole_key_filtering = true;
     // These keys come in order, so each search of the write buffer begins at the last one.
     result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(0));
@@ -139,6 +139,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options) {
   result.write_buffer_manager =
       std::make_shared<rocksdb::WriteBufferManager>(options.write_buffers_bytes);
   result.bytes_per_sync = 1 << 20;
+  // This buffer stays in the processor's cache, and larger blocks are not copied into it.
+  result.writable_file_max_buffer_size = 64 << 10;
   // A sync of the log then waits for that much of a flush, and not for all of it.
   result.strict_bytes_per_sync = true;
   // Removing a file delays a sync too, if the file system discards blocks. So remove in chunks.

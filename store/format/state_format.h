@@ -53,6 +53,10 @@ inline constexpr base::Format kFormatOfTrims = 7;
 inline constexpr base::Format kFormatOfWiderRegistry = 7;
 // From this format on, there are rollouts, and the cluster waits for applications.
 inline constexpr base::Format kFormatOfRollouts = 7;
+// From this format on, the seats of a stage change hands, and a rollout's record has checksums.
+inline constexpr base::Format kFormatOfSeats = 8;
+// From this format on, a policy may have recipients.
+inline constexpr base::Format kFormatOfSecrets = 8;
 
 std::string EncodeFormat(base::Format format);
 

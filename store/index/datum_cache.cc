@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <functional>
 #include <mutex>
@@ -89,6 +90,7 @@ struct alignas(64) Bucket {
   uint8_t referenced = 0;
 
   bool IsReferenced(size_t slot) const { return (referenced >> slot & 1) != 0; }
+  bool IsFull() const { return std::find(items.begin(), items.end(), nullptr) == items.end(); }
 
   std::optional<size_t> SlotOf(const HashedKey& key) const {
     for (size_t slot = 0; slot < kSlots; ++slot) {
@@ -113,8 +115,15 @@ struct alignas(64) Bucket {
 class DatumCache::Shard {
  public:
   Shard(size_t bytes_max, size_t bytes_per_bucket)
-      : buckets_(bytes_max / bytes_per_bucket + 1),
-        bytes_max_(bytes_max - std::min(bytes_max, buckets_.size() * sizeof(Bucket))) {}
+      : buckets_max_(bytes_max / bytes_per_bucket + 1),
+        buckets_(std::allocator<Bucket>().allocate(buckets_max_)),
+        bytes_max_(bytes_max - std::min(bytes_max, buckets_max_ * sizeof(Bucket))) {
+    std::construct_at(buckets_);
+  }
+  ~Shard() {
+    std::destroy_n(buckets_, used_.load());
+    std::allocator<Bucket>().deallocate(buckets_, buckets_max_);
+  }
 
   Item* Find(const HashedKey& key) {
     Bucket& bucket = BucketOf(key);
@@ -128,6 +137,7 @@ class DatumCache::Shard {
              const SharedBytes* owner) {
     const size_t bytes = Item::BytesFor(key.text, datum, owner);
     if (bytes > std::min(kItemBytesMax, bytes_max_ / 4)) return Erase(key);
+    while (used_ < buckets_max_ && BucketOf(key).IsFull() && !BucketOf(key).SlotOf(key)) Grow();
     Bucket& bucket = BucketOf(key);
     const std::optional<size_t> found = bucket.SlotOf(key);
     const size_t slot = found ? *found : bucket.SlotForNew(key);
@@ -171,7 +181,31 @@ class DatumCache::Shard {
   Uses uses;
 
  private:
-  Bucket& BucketOf(const HashedKey& key) { return buckets_[key.BucketAmong(buckets_.size())]; }
+  Bucket& BucketOf(const HashedKey& key) {
+    return buckets_[key.BucketAmong(used_.load(std::memory_order_relaxed))];
+  }
+
+  // Doubles the part of the table that is in use. The pages of the rest take no memory.
+  void Grow() {
+    const size_t before = used_;
+    const size_t after = std::min(2 * before, buckets_max_);
+    std::uninitialized_value_construct(buckets_ + before, buckets_ + after);
+    used_ = after;
+    // An item moves to the same bucket or a later one, so none is visited twice.
+    for (size_t i = before; i-- > 0;) {
+      Bucket old = std::exchange(buckets_[i], {});
+      for (size_t from = 0; from < kSlots; ++from) {
+        if (old.items[from] == nullptr) continue;
+        const HashedKey key(old.items[from]->key());
+        Bucket& bucket = BucketOf(key);
+        const size_t slot = bucket.SlotForNew(key);
+        Evict(&bucket, slot);
+        bucket.tags[slot] = key.tag();
+        bucket.items[slot] = std::move(old.items[from]);
+        if (old.IsReferenced(from)) bucket.referenced |= 1 << slot;
+      }
+    }
+  }
 
   void Evict(Bucket* bucket, size_t slot) {
     if (const auto item = std::move(bucket->items[slot])) bytes_ -= item->bytes();
@@ -179,7 +213,7 @@ class DatumCache::Shard {
   }
 
   void AdvanceHand() {
-    hand_ = (hand_ + 1) % buckets_.size();
+    hand_ = (hand_ + 1) % used_;
     Bucket& bucket = buckets_[hand_];
     for (size_t slot = 0; slot < kSlots; ++slot) {
       if (!bucket.IsReferenced(slot)) Evict(&bucket, slot);
@@ -187,7 +221,10 @@ class DatumCache::Shard {
     bucket.referenced = 0;
   }
 
-  std::vector<Bucket> buckets_;
+  const size_t buckets_max_;
+  Bucket* const buckets_;
+  // Only the first buckets exist. PrefetchBucket reads this without the lock.
+  std::atomic<size_t> used_ = 1;
   // The limit for the items, and their size.
   const size_t bytes_max_;
   size_t bytes_ = 0;

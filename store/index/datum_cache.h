@@ -30,8 +30,8 @@ namespace store {
 
 class DatumCache {
  public:
-  // The table takes 64 bytes for each `bytes_per_bucket` of `bytes_max` at once. A bucket has 7
-  // items. The rest is allocated as datums arrive.
+  // The table grows with the datums, up to 64 bytes for each `bytes_per_bucket` of `bytes_max`. A
+  // bucket has 7 items.
   explicit DatumCache(size_t bytes_max, size_t bytes_per_bucket = 1024);
   ~DatumCache();
 

@@ -24,6 +24,7 @@ constexpr size_t kKeysAhead = 8;
 constexpr size_t kKeyBytes = 128;
 // If the recent keys have grown to this many times their limit, the writer settles them itself.
 constexpr size_t kOverdue = 2;
+constexpr size_t kRecentBytesMin = 4 << 20;
 constexpr size_t kValueBytesPerBucket = 4096;
 
 bool IsIndex(Family family) {
@@ -140,7 +141,7 @@ LateIndex::LateIndex(std::unique_ptr<Engine> base, int64_t revision,
       options_(options),
       cache_(options.cache_bytes),
       value_cache_(options.value_cache_bytes, kValueBytesPerBucket),
-      layers_{std::make_shared<RecentKeys>(options.recent_bytes), nullptr},
+      layers_{NewLayerAfter(0), nullptr},
       revision_(revision),
       counts_(options.counted_block_keys) {}
 
@@ -155,6 +156,7 @@ absl::StatusOr<std::unique_ptr<LateIndex>> LateIndex::Open(std::unique_ptr<Engin
     return index;
   }
   if (*settled > revision) return SettledIsDamaged();
+  if (*settled < revision) index->layers_.newest = index->NewLayerAfter(options.recent_bytes);
   RETURN_IF_ERROR(index->ReadBack(*settled));
   return index;
 }
@@ -172,6 +174,12 @@ absl::Status LateIndex::ReadBack(int64_t settled) {
     }
   }
   return changes->status();
+}
+
+// A layer has its hash table from the start, so its size follows the rate of writes.
+std::shared_ptr<RecentKeys> LateIndex::NewLayerAfter(size_t last_bytes) const {
+  const size_t least = std::min(kRecentBytesMin, options_.recent_bytes);
+  return std::make_shared<RecentKeys>(std::clamp(4 * last_bytes, least, options_.recent_bytes));
 }
 
 IndexView::Layers LateIndex::layers() const {
@@ -211,15 +219,17 @@ void LateIndex::Write(std::span<const WriteOperation> operations) {
   base_->Write(direct);
   if (revision == 0) return;
   CHECK_EQ(revision, cached_revision_) << "UpdateCache must come first";
-  size_t recent_bytes = 0;
+  bool is_overdue = false;
   {
     std::lock_guard<std::mutex> lock(mutex_);
     layers_.newest->Add(operations);
     if (counts_.wanted()) Count(operations);
     revision_ = revision;
-    recent_bytes = layers_.newest->bytes();
+    const RecentKeys& newest = *layers_.newest;
+    is_overdue =
+        newest.bytes() > kOverdue * std::min(options_.recent_bytes, 4 * newest.expected_bytes());
   }
-  if (recent_bytes > kOverdue * options_.recent_bytes) Settle();
+  if (is_overdue) Settle();
 }
 
 void LateIndex::Count(std::span<const WriteOperation> operations) {
@@ -268,7 +278,7 @@ std::unique_ptr<Cursor> LateIndex::NewCursor(Family family, std::string_view upp
 }
 
 bool LateIndex::SettleIfDue() {
-  if (layers().newest->bytes() < options_.recent_bytes) return false;
+  if (const auto newest = layers().newest; newest->bytes() < newest->expected_bytes()) return false;
   Settle();
   return true;
 }
@@ -278,7 +288,7 @@ void LateIndex::Settle() {
   std::shared_ptr<const RecentKeys> keys;
   int64_t revision = 0;
   {
-    auto next = std::make_shared<RecentKeys>(options_.recent_bytes);
+    auto next = NewLayerAfter(layers().newest->bytes());
     std::lock_guard<std::mutex> lock(mutex_);
     if (layers_.newest->empty() || layers_.settling != nullptr) return;
     layers_.settling = std::exchange(layers_.newest, std::move(next));

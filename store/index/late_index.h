@@ -39,7 +39,7 @@ namespace store {
 inline constexpr std::string_view kSettledName = "settled";
 
 struct LateIndexOptions {
-  // Settle is due when the recent keys use this much memory.
+  // Settle is due when the recent keys use this much memory, or less after few writes.
   size_t recent_bytes = 64 << 20;
   // The memory limits of the datum cache, and of the cache for values that are stored apart.
   size_t cache_bytes = 64 << 20;
@@ -118,6 +118,7 @@ class LateIndex final : public Engine {
   std::shared_ptr<const Reader> NewView() const override { return NewIndexView(); }
   // Also settles. So afterwards nothing is read back from older changes.
   void Flush() override;
+  void NoteValuesCached(bool are_cached) override { base_->NoteValuesCached(are_cached); }
   absl::Status damage() const override { return base_->damage(); }
   absl::Status CheckFiles() const override { return base_->CheckFiles(); }
   absl::StatusOr<Scrubbed> ScrubStep(uint64_t bytes_max) override {
@@ -161,6 +162,7 @@ class LateIndex final : public Engine {
   // Tells counts_ which keys were created and deleted.
   void Count(std::span<const WriteOperation> operations);
   void WriteKeys(const RecentKeys& keys);
+  std::shared_ptr<RecentKeys> NewLayerAfter(size_t last_bytes) const;
   IndexView::Layers layers() const;
 
   const std::unique_ptr<Engine> base_;

@@ -44,7 +44,8 @@ bool RecordOf(const RecentKeys::Version& version, Family family, std::string_vie
 }
 
 RecentKeys::RecentKeys(size_t bytes)
-    : buckets_(std::bit_ceil(std::max<size_t>(bytes / kBytesPerBucket, 16))) {}
+    : expected_bytes_(bytes),
+      buckets_(std::bit_ceil(std::max<size_t>(bytes / kBytesPerBucket, 16))) {}
 
 void RecentKeys::Add(std::span<const WriteOperation> operations) {
   for (const WriteOperation& operation : operations) {

@@ -81,6 +81,7 @@ class RecentKeys {
   bool empty() const { return last_created_.load(std::memory_order_acquire) == nullptr; }
   // Approximate memory use.
   size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  size_t expected_bytes() const { return expected_bytes_; }
   // The number of keys that were created here, minus those that were deleted.
   int64_t keys_added() const { return keys_added_.load(std::memory_order_relaxed); }
 
@@ -103,6 +104,7 @@ class RecentKeys {
   // The keys that were created after `until`, in order.
   std::vector<const Key*> CreatedAfter(const Key* until) const;
 
+  const size_t expected_bytes_;
   mutable std::vector<std::atomic<Key*>> buckets_;
   Arena arena_;
   std::atomic<size_t> bytes_{0};

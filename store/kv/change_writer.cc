@@ -31,7 +31,7 @@ absl::Status ChangeWriter::ReadPrior(std::string_view key, bool want_value, Prio
     decoded = DecodeDatum(bytes, &prior->datum);
     if (!decoded.ok()) return;
     prior->value_bytes = prior->datum.value_bytes();
-    if (!want_value && prior->datum.mod_revision.main > numbers_->compact_revision) {
+    if (!want_value && !MustKeep(prior->datum)) {
       bytes.remove_suffix(prior->datum.value.size());
     }
     prior->bytes.assign(bytes);
@@ -158,7 +158,7 @@ std::string_view ChangeWriter::Record(Revision revision, Change& change, const P
     pending_->Put(Family::kReplaced, pending_->Copy(RevisionKey(prior.datum.mod_revision)),
                   pending_->Copy(EncodeReplaced(replaced)));
   }
-  bool keeps = prior.exists && prior.datum.mod_revision.main <= numbers_->compact_revision;
+  bool keeps = prior.exists && MustKeep(prior.datum);
   if (base::Planted("replaced-version-not-kept")) keeps = false;
   if (keeps) Keep(own_revision, prior);
   return {encoded, bytes};

@@ -97,6 +97,11 @@ class ChangeWriter {
   // Writes the change to `revision`, and the replaced datum to `kept` if a compaction needs it.
   // Returns the encoded change.
   std::string_view Record(Revision revision, Change& change, const Prior& prior);
+  // The last compaction needs the versions up to its revision. The next one usually goes to the
+  // revision at which the last one came, and a copy costs least while the version is at hand.
+  bool MustKeep(const Datum& replaced) const {
+    return replaced.mod_revision.main <= numbers_->compacted_at;
+  }
   void Keep(std::string_view revision, const Prior& prior);
   const Trims& trims() const {
     return retention_ == nullptr ? Trims::default_instance() : retention_->trims();

@@ -49,7 +49,8 @@ struct View {
 
   // Reads without the caches, so a long scan does not evict what others need.
   KeySpace keys() const {
-    return {reader.get(), {backing->engine.get(), backing->compaction.dropped_to()}};
+    const History history(backing->engine.get(), backing->compaction.dropped_to());
+    return {reader.get(), history, /*counts=*/nullptr, numbers.revision};
   }
 };
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "base/canary.h"
+#include "base/direct_writer.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/log/raft_log_format.h"
@@ -19,35 +20,32 @@ namespace {
 using raft::EntryRef;
 using raft::Index;
 using raft::LogPosition;
+using raft_log_format::AppendBatch;
 using raft_log_format::Batch;
 using raft_log_format::BatchHeader;
 using raft_log_format::DecodeBatch;
 using raft_log_format::DecodeBatchHeader;
 using raft_log_format::DecodeRecord;
-using raft_log_format::EncodeBatch;
 using raft_log_format::EncodeHeader;
 using raft_log_format::kSectorBytes;
 
 // Zeros double the bytes that the log writes. For large batches, that costs more
 // than it saves.
-constexpr uint64_t kLargeBatchBytes = 32 << 10;
-// A sync of the log waits only for this many zeros.
-constexpr size_t kZeroChunkBytes = 1 << 20;
+constexpr uint64_t kLargeBatchBytes = 16 << 10;
+// Smaller batches are faster through the page cache, and other members may read them soon.
+constexpr size_t kDirectBatchBytes = 64 << 10;
+// A write of the log waits at most for this many zeros.
+constexpr uint64_t kZeroChunkBytes = 128 << 10;
 // Linux may cache a write as one unit (a folio), and then visits the whole unit in each later sync
 // of a part of it.
-constexpr size_t kSmallZeroWriteBytes = 4 << 10;
-constexpr size_t kZeroWriteBytes = 32 << 10;
+constexpr size_t kZeroWriteBytes = 4 << 10;
 
 std::string SparePath(const RaftLogOptions& options) { return options.directory + "/spare"; }
 
-absl::Status FillWithZeros(base::File* file, uint64_t to, size_t write_bytes, uint64_t sync_bytes) {
-  const std::string zeros(write_bytes, '\0');
-  for (uint64_t at = 0; at < to; at += zeros.size()) {
-    const uint64_t length = std::min<uint64_t>(zeros.size(), to - at);
-    RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, length)));
-    const uint64_t end = at + length;
-    if (end % sync_bytes == 0 || end == to) RETURN_IF_ERROR(file->Sync());
-  }
+absl::Status FillWithZeros(base::File* file, uint64_t from, uint64_t to) {
+  const std::string zeros(kZeroWriteBytes, '\0');
+  for (uint64_t at = from; at < to; at += zeros.size())
+    RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, to - at)));
   return absl::OkStatus();
 }
 
@@ -92,14 +90,14 @@ absl::Status RaftLog::Load(RaftLogContents* contents) {
     StartSegment({}, /*anew=*/false);
   } else {
     ASSIGN_OR_RETURN(const uint64_t size, map_.segments().back()->file->Size());
-    last_segment_bytes_ = size == first_bytes() ? size : options_.segment_bytes;
+    last_segment_bytes_ = std::clamp(size, first_bytes(), options_.segment_bytes);
   }
   // On a full disk, the spare of the last boot may be the only room. After a crash it can have the
   // header of a segment that never began.
-  if (const auto spare = files_->Open(SparePath(options_), false); spare.ok()) {
+  if (auto spare = files_->Open(SparePath(options_), false); spare.ok()) {
     if ((*spare)->ReadAt(0, kSectorBytes).value_or("?").find_first_not_of('\0') ==
         std::string::npos)
-      spare_ = Spare::kReserved;
+      spare_ = *std::move(spare);
   }
   contents->base = map_.base();
   contents->last_index = map_.last().index;
@@ -124,17 +122,19 @@ void RaftLog::Append(std::span<const EntryRef> entries) {
     bytes += raft_log_format::kRecordHeaderBytes + entry->command.size();
   }
   bytes = raft_log_format::Padded(bytes);
-  // A short segment grows until the zeros of the next one are written.
-  const uint64_t room = spare_ == Spare::kZeroing ? options_.segment_bytes : last_segment_bytes_;
-  if (map_.segments().back()->end + bytes > std::max(room, kSectorBytes + bytes)) {
+  if (map_.segments().back()->end + bytes >
+      std::max(last_segment_bytes_.load(), kSectorBytes + bytes)) {
     StartSegment(map_.last(), /*anew=*/false);
   }
   const RaftLogSegment& segment = *map_.segments().back();
-  OrDie(segment.file->WriteAt(
-      segment.end, EncodeBatch(segment.generation, next_batch_, previous.term, entries)));
+  std::string buffer = base::DirectWriter::BufferFor(segment.end, bytes);
+  AppendBatch(segment.generation, next_batch_, previous.term, entries, &buffer);
+  const std::string_view batch = std::string_view(buffer).substr(buffer.size() - bytes);
+  OrDie(bytes < kDirectBatchBytes ? segment.file->WriteAt(segment.end, batch)
+                                  : segment.file->WritePastCache(segment.end, batch));
   unsynced_ = true;
   ++next_batch_;
-  written_ = {written_.batches + 1, written_.entries + entries.size(), written_.bytes + bytes};
+  written_ = {written_.batches + 1, written_.bytes + bytes};
   std::lock_guard lock(mutex_);
   // The entries of a batch must be consecutive. The map checks that.
   map_.AddBatch(previous, entries, bytes);
@@ -217,44 +217,66 @@ uint64_t RaftLog::first_bytes() const {
   return std::min(options_.first_segment_bytes, options_.segment_bytes);
 }
 
+uint64_t RaftLog::next_bytes() const {
+  return std::min(2 * last_segment_bytes_, options_.segment_bytes);
+}
+
 // Recovery drops this file as long as it has no header.
 absl::Status RaftLog::MakeFirstSegment() {
   const std::string path = SegmentPath(next_sequence_);
   ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
-  const absl::Status status =
-      FillWithZeros(file.get(), first_bytes(), kSmallZeroWriteBytes, first_bytes());
+  absl::Status status = FillWithZeros(file.get(), 0, first_bytes());
+  if (status.ok()) status = file->Sync();
   if (!status.ok()) files_->Remove(path).IgnoreError();
   return status;
 }
 
 absl::Status RaftLog::PrepareSegment() {
-  const Spare wanted = bytes() < first_bytes() / 4 ? Spare::kReserved : Spare::kZeroed;
-  {
-    std::lock_guard lock(spare_mutex_);
-    if (spare_ >= wanted || !spare_wanted_) return absl::OkStatus();
-    spare_ = wanted == Spare::kZeroed ? Spare::kZeroing : Spare::kNone;
-  }
-  // The lock is not held here, so that the log thread need not wait. Meanwhile, the log thread can
-  // begin a segment with a file that grows.
-  const absl::Status made = MakeSpare(wanted);
-  std::lock_guard lock(spare_mutex_);
-  spare_ = made.ok() ? wanted : Spare::kNone;
-  spare_wanted_ = made.ok();
-  return made;
+  absl::Status status = ReserveSpare();
+  if (status.ok()) status = AddZerosToSpare();
+  const std::lock_guard lock(spare_mutex_);
+  spare_has_failed_ |= !status.ok();
+  return status;
 }
 
-absl::Status RaftLog::MakeSpare(Spare wanted) {
-  const std::string path = SparePath(options_);
-  if (wanted == Spare::kReserved) files_->Remove(path).IgnoreError();
-  ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, files_->Open(path, true));
+absl::Status RaftLog::ReserveSpare() {
+  std::unique_lock lock(spare_mutex_);
+  if (spare_ != nullptr || spare_has_failed_) return absl::OkStatus();
+  // Meanwhile, the log thread can begin a segment with a file of its own.
+  lock.unlock();
+  files_->Remove(SparePath(options_)).IgnoreError();
+  ASSIGN_OR_RETURN(std::unique_ptr<base::File> file, files_->Open(SparePath(options_), true));
   file->Reserve(options_.segment_bytes);
-  if (wanted == Spare::kReserved) return absl::OkStatus();
-  const absl::Status status =
-      FillWithZeros(file.get(), options_.segment_bytes,
-                    batches_are_small_ ? kSmallZeroWriteBytes : kZeroWriteBytes, kZeroChunkBytes);
-  // Delete the partial file, which only uses space on a disk that is probably full.
-  if (!status.ok()) files_->Remove(path).IgnoreError();
-  return status;
+  lock.lock();
+  spare_ = std::move(file);
+  spare_zeros_ = 0;
+  return absl::OkStatus();
+}
+
+absl::Status RaftLog::AddZerosToSpare() {
+  const uint64_t all = next_bytes();
+  std::unique_lock map_lock(mutex_);
+  const uint64_t used = map_.segments().empty() ? 0 : map_.segments().back()->end;
+  map_lock.unlock();
+  // None while a quarter of the last segment is used, and all at three quarters.
+  const double full = static_cast<double>(used) / static_cast<double>(last_segment_bytes_);
+  const auto wanted =
+      static_cast<uint64_t>(std::clamp(2 * full - 0.5, 0.0, 1.0) * static_cast<double>(all));
+  while (true) {
+    // The lock keeps zeros out of a file that has become a segment.
+    std::unique_lock lock(spare_mutex_);
+    const uint64_t from = spare_zeros_;
+    const uint64_t to = std::min(from + kZeroChunkBytes, all);
+    const std::shared_ptr<base::File> file = spare_;
+    if (file == nullptr || spare_has_failed_ || !zeros_wanted_ || from >= wanted)
+      return absl::OkStatus();
+    RETURN_IF_ERROR(FillWithZeros(file.get(), from, to));
+    spare_zeros_ = to;
+    // Another descriptor syncs the segment, and also gets an error that this one has seen.
+    lock.unlock();
+    file->StartSync(from, to - from);
+    if (to == all) return file->Sync();
+  }
 }
 
 void RaftLog::StartSegment(LogPosition base, bool anew) {
@@ -264,18 +286,16 @@ void RaftLog::StartSegment(LogPosition base, bool anew) {
   const bool is_first = map_.segments().empty();
   {
     std::lock_guard lock(spare_mutex_);
-    if (!is_first && (spare_ == Spare::kReserved || spare_ == Spare::kZeroed)) {
+    if (!is_first && std::exchange(spare_, nullptr) != nullptr)
       OrDie(files_->Rename(SparePath(options_), segment->path));
-      spare_ = Spare::kNone;
-    }
-    spare_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes;
-    batches_are_small_ = written_.bytes <= written_.batches * kZeroWriteBytes / 2;
+    spare_has_failed_ = false;
+    zeros_wanted_ = written_.bytes <= written_.batches * kLargeBatchBytes;
     written_ = {};
   }
   auto file = files_->Open(segment->path, true);
   OrDie(file.status());
   segment->file = *std::move(file);
-  last_segment_bytes_ = is_first ? first_bytes() : options_.segment_bytes;
+  last_segment_bytes_ = is_first ? first_bytes() : next_bytes();
   // A spare has its space already. A new file must be able to grow after another program has
   // filled the disk, because deletes and alarms still need the log.
   segment->file->Reserve(last_segment_bytes_);

@@ -36,8 +36,9 @@ struct RaftLogOptions {
   std::string directory;
   // The size of a segment. It is filled with zeros before it is used, because a sync takes half as
   // long if the file does not grow. A batch larger than this gets a larger segment for itself.
-  uint64_t segment_bytes = 64 << 20;
-  // A start waits for the zeros of a new log's first segment, so that one is short.
+  uint64_t segment_bytes = 16 << 20;
+  // A start waits for the zeros of a new log's first segment, so that one is short. Each further
+  // one has twice the size of the one before it, up to segment_bytes.
   uint64_t first_segment_bytes = 4 << 20;
   // Release keeps at least this much of the log for slow followers.
   uint64_t log_reserve_bytes = 256 << 20;
@@ -117,14 +118,12 @@ class RaftLog final : public raft::LogStore {
   // The file that takes the next entries. Empty during Restart. Threads: any.
   std::string last_path() const;
 
-  // Reserves the next segment file, and fills it with zeros once the log is in real use. Without
-  // zeros, Append uses a file that grows. So an error here (for example a full disk) is harmless,
-  // and the next attempt waits for the next segment. Does nothing while batches are large.
+  // Reserves the next segment file, and fills it with zeros at the pace at which the last one
+  // fills. Large batches get no zeros. Without zeros, Append uses a file that grows. So an error
+  // here (for example a full disk) is harmless, and the next attempt waits for the next segment.
   absl::Status PrepareSegment();
 
  private:
-  enum class Spare { kNone, kReserved, kZeroing, kZeroed };
-
   RaftLog(base::FileSystem* files, const RaftLogOptions& options)
       : files_(files), options_(options), random_(options.random_seed) {}
 
@@ -135,8 +134,10 @@ class RaftLog final : public raft::LogStore {
                                  raft::Index* from, size_t* bytes,
                                  std::vector<raft::EntryRef>* entries) const;
   absl::Status MakeFirstSegment();
-  absl::Status MakeSpare(Spare wanted);
+  absl::Status ReserveSpare();
+  absl::Status AddZerosToSpare();
   uint64_t first_bytes() const;
+  uint64_t next_bytes() const;
   void StartSegment(raft::LogPosition base, bool anew);
   void RemoveSegment(const RaftLogSegment& segment);
   std::string SegmentPath(uint64_t sequence) const;
@@ -158,18 +159,19 @@ class RaftLog final : public raft::LogStore {
   uint64_t next_batch_ = 1;  // number of the next batch
   uint64_t next_sequence_ = 1;
   bool unsynced_ = false;
-  uint64_t last_segment_bytes_ = 0;
+  std::atomic<uint64_t> last_segment_bytes_ = 0;  // PrepareSegment reads it
   // What this boot has written to the last segment.
   struct Written {
     uint64_t batches = 0;
-    uint64_t entries = 0;
     uint64_t bytes = 0;
   } written_;
 
   std::mutex spare_mutex_;
-  std::atomic<Spare> spare_ = Spare::kNone;
-  bool spare_wanted_ = true;
-  std::atomic<bool> batches_are_small_ = true;
+  // The rest is guarded by spare_mutex_. spare_ is null until the file has its disk space.
+  std::shared_ptr<base::File> spare_;
+  uint64_t spare_zeros_ = 0;
+  bool spare_has_failed_ = false;
+  bool zeros_wanted_ = true;
 };
 
 }  // namespace store

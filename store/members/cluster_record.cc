@@ -204,4 +204,8 @@ bool ClusterRecord::Raised(AlarmKind kind) const {
                      [kind](const Alarm& alarm) { return alarm.kind == kind; });
 }
 
+bool IsMemberRecord(const WriteOperation& write) {
+  return write.family == Family::kApplied && write.key.starts_with(kMemberPrefix);
+}
+
 }  // namespace store

@@ -94,4 +94,7 @@ class ClusterRecord {
   std::set<Alarm> alarms_;
 };
 
+// True if the write adds, changes or removes a member.
+bool IsMemberRecord(const WriteOperation& write);
+
 }  // namespace store

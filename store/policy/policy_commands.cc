@@ -13,6 +13,7 @@
 #include "store/kv/txn.h"
 #include "store/policy/plans.h"
 #include "store/policy/policy_check.h"
+#include "store/policy/undo.h"
 #include "store/policy/waits.h"
 
 namespace store {
@@ -29,10 +30,19 @@ absl::Status PolicyCommands::Bypass(const absl::Status& refusal,
                                     std::string* message) const {
   const bool may_bypass =
       ErrorOf(refusal) == Error::kReviewNeeded || ErrorOf(refusal) == Error::kStagesNeeded;
-  if (!may_bypass || request.bypass_reason().empty()) return refusal;
-  RETURN_IF_ERROR(parts_.auth->CheckAdmin(*parts_.caller));
+  if (!may_bypass) return refusal;
   datum::config::Review bypass;
   bypass.set_bypass_reason(request.bypass_reason());
+  const PolicyState& state = *parts_.table->state();
+  if (!request.bypass_reason().empty()) {
+    RETURN_IF_ERROR(parts_.auth->CheckAdmin(*parts_.caller));
+  } else {
+    ASSIGN_OR_RETURN(const int64_t undone, FindUndone(request.txn(), *parts_.keys, state));
+    if (!parts_.table->has_seats() || undone == 0 ||
+        ApprovalsFor(request.txn(), *state.policies) > 0)
+      return refusal;
+    bypass.set_bypass_reason("the undo of rollout " + std::to_string(undone));
+  }
   *message = MessageWithReview(*message, bypass);
   return absl::OkStatus();
 }

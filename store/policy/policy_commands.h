@@ -58,7 +58,8 @@ class PolicyCommands {
   absl::Status Apply(const etcdserverpb::InternalRaftRequest& request, std::string* response);
 
   // A policy has refused the Txn of `request`. If an administrator bypasses a review or a rollout,
-  // this adds the reason to `message`. Otherwise it returns the refusal.
+  // or the Txn undoes a rollout, this adds the reason to `message`. Otherwise it returns the
+  // refusal.
   absl::Status Bypass(const absl::Status& refusal, const etcdserverpb::InternalRaftRequest& request,
                       std::string* message) const;
   // Requires: the Txn of `request` has passed all checks, and is written next.

@@ -75,4 +75,13 @@ const Policy* PolicySet::GuardOf(std::string_view key) const {
   return review != nullptr ? review : Find(key, Guards);
 }
 
+std::set<std::string> PolicySet::RecipientsOf(std::string_view key) const {
+  std::set<std::string> recipients;
+  Find(key, [&](const Policy& policy) {
+    recipients.insert(policy.recipients().begin(), policy.recipients().end());
+    return false;
+  });
+  return recipients;
+}
+
 }  // namespace store

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,8 +21,10 @@ namespace store {
 
 using datum::policy::Policy;
 
+inline bool Seals(const Policy& policy) { return !policy.recipients().empty(); }
+
 inline bool ChecksValues(const Policy& policy) {
-  return policy.syntax() || !policy.schema().empty();
+  return policy.syntax() || !policy.schema().empty() || Seals(policy);
 }
 
 // True if only a proposal or a bypass can write its keys.
@@ -57,6 +60,8 @@ class PolicySet {
   const Policy* ReviewOf(std::string_view key) const;
   // Returns ReviewOf(key), or else a policy that asks for stages, or null.
   const Policy* GuardOf(std::string_view key) const;
+  // Those of all policies that cover the key.
+  std::set<std::string> RecipientsOf(std::string_view key) const;
 
  private:
   struct Link {

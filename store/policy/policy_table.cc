@@ -184,6 +184,7 @@ absl::Status PolicyTable::Store(ProposalRecord record, PolicyState* state) {
     ASSIGN_OR_RETURN(const int64_t freed, Write(PolicyRecordName(kValueRecords, id), nullptr));
     record.set_plan_bytes(record.plan_bytes() - freed);
     record.clear_untried();
+    record.clear_prefix();
     // Clear would keep their memory.
     google::protobuf::RepeatedPtrField<datum::policy::Canary>().Swap(record.mutable_canaries());
   }

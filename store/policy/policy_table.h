@@ -62,6 +62,9 @@ class PolicyTable {
 
   // From now on, AddReview has an effect (kFormatOfReviews).
   void KeepReviews() { keeps_reviews_ = true; }
+  // From now on, proposals follow the rules of kFormatOfSeats.
+  void UseSeats() { has_seats_ = true; }
+  bool has_seats() const { return has_seats_; }
   // Records the review of `plan`, the newest revision. If the table is full, deletes old records.
   absl::Status AddReview(const etcdserverpb::TxnRequest& plan, std::string_view author,
                          std::string_view message, int64_t time_ms);
@@ -80,6 +83,7 @@ class PolicyTable {
   PendingWrites* const pending_;
   AppliedRecord* const numbers_;
   bool keeps_reviews_ = false;
+  bool has_seats_ = false;
   std::shared_ptr<const PolicyState> state_ = std::make_shared<PolicyState>();
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 #include "store/auth/sender.h"
 #include "store/format/errors.h"
@@ -15,6 +16,7 @@
 #include "store/policy/policy_check.h"
 #include "store/policy/rollout_moves.h"
 #include "store/policy/stages.h"
+#include "store/policy/undo.h"
 
 namespace store {
 namespace {
@@ -124,7 +126,8 @@ void CountApprovals(const etcdserverpb::TxnRequest& plan, const AuthView& auth,
   proposal.set_approvals_needed(
       std::max(ApprovalsFor(plan, policies), record->needs_no_review() ? 0 : 1));
   const Strategy strategy = StrategyFor(plan, policies, proposal.rollout().strategy());
-  if (!strategy.stages().empty()) *proposal.mutable_rollout()->mutable_strategy() = strategy;
+  if (!strategy.stages().empty() && proposal.undoes() == 0)
+    *proposal.mutable_rollout()->mutable_strategy() = strategy;
   for (int i = std::min(record->approvers_size(), proposal.approvers_size()) - 1; i >= 0; --i) {
     const Access approver(auth, SignerOf(record->approvers(i)));
     if (!CheckMayTake(ReviewPart::kApprove, plan, policies, approver).ok()) DropApproval(i, record);
@@ -220,6 +223,16 @@ absl::StatusOr<Proposal> Review::Propose(const etcdserverpb::InternalRaftRequest
   if (request.has_wait()) *proposal().mutable_wait() = request.wait();
   if (wanted.has_strategy()) *proposal().mutable_rollout()->mutable_strategy() = wanted.strategy();
   record_.set_needs_no_review(wanted.begins());
+  if (parts_.table->has_seats()) {
+    record_.set_prefix(wanted.prefix());
+    ASSIGN_OR_RETURN(const int64_t undone, FindUndone(plan, *parts_.keys, *parts_.table->state()));
+    proposal().set_undoes(undone);
+  }
+  if (proposal().undoes() != 0 && wanted.has_strategy()) {
+    Strategy& strategy = *proposal().mutable_rollout()->mutable_strategy();
+    strategy = StrategyFor(plan, policies(), strategy);
+    strategy.set_bake_ms(1);
+  }
   CountApprovals(plan, *parts_.auth, policies(), &record_);
   if (wanted.begins()) BeginRollout();
   RETURN_IF_ERROR(parts_.table->AddProposal(plan, &record_));
@@ -294,10 +307,15 @@ absl::StatusOr<Proposal> Review::WriteNow(WritePlan write) {
   note.set_canaries(record_.canaries_size());
   note.set_promoted_stages(rollout.promoted_size());
   RETURN_IF_ERROR(AddProposedValues(*parts_.state, proposal().id(), &plan_));
+  // Taking an undo back is a new attempt, and needs its stages.
+  if (parts_.table->has_seats() && proposal().has_rollout() && proposal().undoes() == 0) {
+    ASSIGN_OR_RETURN(*record_.mutable_undo_digest(), DigestOfUndo(plan_, *parts_.keys));
+  }
   ASSIGN_OR_RETURN(const int64_t revision,
                    write({plan_, AuthorOf(record_), MessageWithReview(proposal().message(), note),
                           proposal().has_wait() ? &proposal().wait() : nullptr}));
   proposal().set_revision(revision);
+  if (!record_.undo_digest().empty()) proposal().mutable_rollout()->set_has_quick_undo(true);
   return Save(Proposal::WRITTEN);
 }
 
@@ -315,6 +333,8 @@ absl::StatusOr<Proposal> Review::Steer(const datum::policy::SteerRequest& reques
   if (state != Proposal::OPEN) return ClosedError(proposal());
   if (aborts) return End(Proposal::ABORTED, request.reason());
   TakeSteer(request, &record_);
+  if (parts_.table->has_seats() && request.action() == SteerRequest::RESUME)
+    record_.clear_untried();
   return Save(Proposal::OPEN);
 }
 
@@ -325,17 +345,23 @@ absl::StatusOr<Proposal> Review::Step(const etcdserverpb::InternalRaftRequest& c
   if (!IsRolling(proposal())) return ErrorStatus(Error::kNoRollout);
   if (step.has_fail()) {
     if (step.fail().has_culprit()) *record_.mutable_culprit() = step.fail().culprit();
+    if (parts_.table->has_seats()) {
+      RETURN_IF_ERROR(AddProposedValues(*parts_.state, step.id(), &plan_));
+      for (const etcdserverpb::RequestOp& edit : plan_.success())
+        record_.add_failed_checksums(base::Crc32c(edit.request_put().value()));
+    }
     return End(Proposal::FAILED, step.fail().reason());
   }
   ASSIGN_OR_RETURN(std::string why,
                    WhyOutdated(plan_, *parts_.keys, *parts_.auth, policies(), record_));
   if (!why.empty()) return End(Proposal::OUTDATED, why);
   HaltIfRestored(parts_.parent, &record_);
-  if (!TakeStep(step, CanariesOf(*parts_.table->state()), &record_)) return Save(Proposal::OPEN);
+  if (!TakeStep(step, Canaries(*parts_.table->state()), &record_)) return Save(Proposal::OPEN);
   RETURN_IF_ERROR(CheckPuts(plan_, command.checked_edition()));
   absl::StatusOr<Proposal> written = WriteNow(write);
   // The leader tries again after other refusals.
   if (ErrorOf(written.status()) != Error::kLimitReached) return written;
+  record_.clear_undo_digest();
   return End(Proposal::FAILED, *ReasonOf(written.status()));
 }
 

@@ -22,27 +22,55 @@ void EndStage(ProposalRecord* record) {
   if (!HasChosen(rollout)) rollout.add_sizes(record->canaries_size());
   rollout.set_stage(rollout.stage() + 1);
   record->clear_baked_ms();
+  for (Canary& canary : *record->mutable_canaries()) canary.clear_handovers();
+}
+
+// Begins the stage, or changes its seats. Does nothing if two rollouts have chosen at the same
+// time.
+void Seat(const auto& changed_ids, const auto& all, const Canaries& taken, ProposalRecord* record) {
+  if (taken.size() + all.size() > kCanariesMax + changed_ids.size()) return;
+  std::map<uint64_t, int> changed;
+  for (int i = 0; i < all.size(); ++i) {
+    const Canary& one = all[i];
+    if (i < changed_ids.size() && changed.emplace(changed_ids[i], i).first->first == one.id())
+      continue;
+    const int64_t other = taken.RolloutOfProcess(one.id(), one.user());
+    if (other != 0 && (other != record->proposal().id() || taken.RolloutOf(one.id(), one.user())))
+      return;
+  }
+  for (Canary& canary : *record->mutable_canaries()) {
+    if (const auto found = changed.extract(canary.id())) canary = all[found.mapped()];
+  }
+  for (int i = changed_ids.size(); i < all.size(); ++i) *record->add_canaries() = all[i];
+  Rollout& rollout = *record->mutable_proposal()->mutable_rollout();
+  if (HasChosen(rollout) && all.size() > changed_ids.size()) record->clear_baked_ms();
+  rollout.mutable_sizes()->Truncate(rollout.stage());
+  rollout.add_sizes(record->canaries_size());
 }
 
 }  // namespace
-
-Canaries CanariesOf(const PolicyState& state) {
-  Canaries all;
-  for (const auto& [id, record] : state.proposals) {
-    for (const Canary& canary : record->canaries()) all[canary.id()] = id;
-  }
-  return all;
-}
 
 uint64_t ProcessOf(uint64_t application) {
   // A small id is not random: a script may count its applications from 1.
   return application <= UINT32_MAX ? application : application & ~uint64_t{UINT16_MAX};
 }
 
-int64_t RolloutOfProcess(const Canaries& canaries, uint64_t application) {
-  const auto first = canaries.lower_bound(ProcessOf(application));
-  const bool has_one = first != canaries.end() && ProcessOf(first->first) == ProcessOf(application);
-  return has_one ? first->second : 0;
+Canaries::Canaries(const PolicyState& state) {
+  for (const auto& [id, record] : state.proposals) {
+    for (const Canary& canary : record->canaries()) rollouts_[{canary.id(), canary.user()}] = id;
+  }
+}
+
+int64_t Canaries::RolloutOfProcess(uint64_t id, const std::string& user) const {
+  return Find(ProcessOf(id), id <= UINT32_MAX ? id : id | UINT16_MAX, user);
+}
+
+int64_t Canaries::Find(uint64_t first, uint64_t last, const std::string& user) const {
+  for (auto each = rollouts_.lower_bound({first, ""});
+       each != rollouts_.end() && each->first.first <= last; ++each) {
+    if (each->first.second.empty() || each->first.second == user) return each->second;
+  }
+  return 0;
 }
 
 bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
@@ -56,22 +84,13 @@ bool TakeStep(const datum::policy::RolloutStep& step, const Canaries& taken,
   }
   if (rollout.is_paused()) return false;
   if (HasPassedAll(rollout)) return step.write();
-  if (HasChosen(rollout)) {
+  if (HasChosen(rollout) ? step.has_reseat() : step.has_choose()) {
+    const auto& seats = step.reseat();
+    Seat(seats.changed_ids(), step.has_choose() ? step.choose().all() : seats.all(), taken, record);
+  } else if (HasChosen(rollout)) {
     if (step.has_baked_ms()) record->set_baked_ms(step.baked_ms());
     if (step.has_untried()) *record->mutable_untried() = step.untried();
     if (step.pass()) EndStage(record);
-    return false;
-  }
-  const auto& chosen = step.choose().all();
-  // Two rollouts may have chosen at the same time.
-  const auto is_taken = [&](const Canary& canary) {
-    const int64_t other = RolloutOfProcess(taken, canary.id());
-    return taken.contains(canary.id()) || (other != 0 && other != record->proposal().id());
-  };
-  if (step.has_choose() && taken.size() + chosen.size() <= kCanariesMax &&
-      std::ranges::none_of(chosen, is_taken)) {
-    record->mutable_canaries()->MergeFrom(chosen);
-    rollout.add_sizes(record->canaries_size());
   }
   return false;
 }

@@ -3,6 +3,7 @@
 #include "store/versions/compaction.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,12 +19,25 @@ namespace {
 
 // What one step reads, and what it keeps in memory.
 constexpr size_t kStepBytesMax = 4 << 20;
+// The versions that this many steps find are read in their order, so that each block is read once.
+constexpr size_t kSortedSteps = 64;
+// To pass this many changes costs about as much as a seek.
+constexpr int kPassedMax = 64;
+// An automatic compaction goes back by about ten rounds. Without a note, the scan is only longer.
+constexpr size_t kKeptAfterMax = 64;
 
 }  // namespace
 
 void Compaction::Request(int64_t compact_revision, int64_t compacted_at) {
   std::lock_guard<std::mutex> lock(mutex_);
-  requested_ = Job{compact_revision, compacted_at, {compact_revision + 1, 0}, false};
+  kept_after_.erase(kept_after_.begin(), kept_after_.lower_bound(compact_revision));
+  const int64_t scan_through = kept_after_.empty() ? compacted_at : *kept_after_.begin();
+  requested_ = Job{compact_revision, scan_through, {compact_revision + 1, 0}};
+}
+
+void Compaction::NoteKeptAfter(int64_t revision) {
+  std::lock_guard<std::mutex> lock(mutex_);
+  if (kept_after_.size() < kKeptAfterMax) kept_after_.insert(revision);
 }
 
 std::shared_ptr<const void> Compaction::Pin(int64_t compact_revision, int64_t trims_edition) {
@@ -47,15 +61,15 @@ bool Compaction::IsPinnedBeforeTrim(int64_t edition) {
       pins_, [&](const auto& pin) { return pin.first.second < edition && !pin.second.expired(); });
 }
 
-absl::StatusOr<bool> Compaction::Step(size_t records_max, const Trims& trims) {
+absl::StatusOr<bool> Compaction::Step(size_t records_max, const Trims& trims, bool may_flush) {
   // The engine does not remember what an earlier boot has allowed it to drop.
   if (!std::exchange(has_begun_, true) && dropped_to_ > 0) AllowDrops(dropped_to_);
   if (!HasJob()) return false;
-  if (!job_->scanned) {
-    RETURN_IF_ERROR(Scan(records_max, trims));
+  if (job_->copies || !job_->scanned) {
+    RETURN_IF_ERROR(job_->copies ? Copy(records_max) : Scan(records_max, trims));
     return true;
   }
-  if (IsPinnedBelow(job_->compact_revision)) return false;
+  if (!may_flush || IsPinnedBelow(job_->compact_revision)) return false;
   engine_->Flush();
   // Without the flush, a restart would need the changes that Drop deletes.
   RETURN_IF_ERROR(engine_->damage());
@@ -73,11 +87,13 @@ bool Compaction::HasJob() {
 
 absl::Status Compaction::Scan(size_t records_max, const Trims& trims) {
   const int64_t dropped_to = dropped_to_.load(std::memory_order_relaxed);
-  std::vector<Replaced> replaced;
-  const std::unique_ptr<Cursor> changes =
-      engine_->NewCursor(Family::kRevision, RevisionKey({job_->compacted_at + 1, 0}));
+  std::vector<Replaced>& replaced = job_->found;
+  // Without a bound, the cursor leaves the engine's cache as it is.
+  const std::unique_ptr<Cursor> changes = engine_->NewCursor(Family::kRevision, {});
+  const std::string end = RevisionKey({job_->scan_through + 1, 0});
+  const auto has_more = [&] { return changes->Valid() && changes->key() < end; };
   changes->Seek(RevisionKey(job_->next));
-  for (size_t seen = 0, bytes = 0; changes->Valid() && seen < records_max && bytes < kStepBytesMax;
+  for (size_t seen = 0, bytes = 0; has_more() && seen < records_max && bytes < kStepBytesMax;
        changes->Next(), ++seen) {
     bytes += changes->value().size();
     if (changes->key().size() != kRevisionBytes) {
@@ -94,31 +110,35 @@ absl::Status Compaction::Scan(size_t records_max, const Trims& trims) {
     job_->next = {revision.main, revision.sub + 1};
   }
   RETURN_IF_ERROR(changes->status());
-  job_->scanned = !changes->Valid();
-  return Copy(replaced);
+  job_->scanned = !has_more();
+  job_->copies =
+      !replaced.empty() && (job_->scanned || replaced.size() >= kSortedSteps * records_max);
+  if (job_->copies) std::ranges::sort(replaced, std::greater(), &Replaced::version);
+  return absl::OkStatus();
 }
 
-absl::Status Compaction::Copy(const std::vector<Replaced>& replaced) {
+absl::Status Compaction::Copy(size_t records_max) {
   Arena copies;
   std::vector<WriteOperation> operations;
-  for (const Replaced& pair : replaced) {
-    if (copies.bytes() >= kStepBytesMax) {
-      engine_->Write(std::exchange(operations, {}));
-      copies.Clear();
-    }
+  const std::unique_ptr<Cursor> changes = engine_->NewCursor(Family::kRevision, {});
+  std::vector<Replaced>& replaced = job_->found;
+  for (size_t done = 0; !replaced.empty() && done < records_max && copies.bytes() < kStepBytesMax;
+       ++done, replaced.pop_back()) {
+    const Replaced& pair = replaced.back();
+    const std::string key = RevisionKey(pair.version);
+    const auto is_before = [&] { return changes->Valid() && changes->key() < key; };
+    for (int passed = 0; done > 0 && passed < kPassedMax && is_before(); ++passed) changes->Next();
+    if (done == 0 || is_before()) changes->Seek(key);
+    RETURN_IF_ERROR(changes->status());
     const std::string kept_key = RevisionKey(pair.successor);
-    absl::Status decoded;
-    const auto on_change = [&](std::string_view bytes) {
-      auto change = DecodeChange(bytes);
-      decoded = change.status();
-      if (!change.ok() || (pair.is_trimmed && change->kind != ChangeKind::kPut)) return;
-      operations.push_back(
-          {Family::kKept, false, copies.Copy(kept_key), copies.Copy(DatumBytesOf(*change, bytes))});
-    };
-    ASSIGN_OR_RETURN(const bool found,
-                     engine_->Get(Family::kRevision, RevisionKey(pair.version), on_change));
-    RETURN_IF_ERROR(decoded);
-    if (found || pair.is_trimmed) continue;
+    if (changes->Valid() && changes->key() == key) {
+      ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
+      if (pair.is_trimmed && change.kind != ChangeKind::kPut) continue;
+      operations.push_back({Family::kKept, false, copies.Copy(kept_key),
+                            copies.Copy(DatumBytesOf(change, changes->value()))});
+      continue;
+    }
+    if (pair.is_trimmed) continue;
     // If the version is missing, an earlier boot has deleted it. That boot flushed the copy first,
     // so the copy must exist.
     ASSIGN_OR_RETURN(const bool kept,
@@ -130,6 +150,7 @@ absl::Status Compaction::Copy(const std::vector<Replaced>& replaced) {
     }
   }
   if (!operations.empty()) engine_->Write(operations);
+  job_->copies = !replaced.empty();
   return absl::OkStatus();
 }
 

@@ -4,8 +4,9 @@
 //
 // A compaction to revision C, applied when the store was at revision A, has three stages:
 //  1. Scan `revision` from C to A. If a change there replaced a version at or below C, copy that
-//     version to `kept`, under the key of the change that replaced it. (Changes after A do this
-//     themselves; see change_writer.h.)
+//     version to `kept`, under the key of the change that replaced it. Changes after A do this
+//     themselves (change_writer.h). So do those after an earlier compaction that was applied at C
+//     or later, and the scan ends there.
 //  2. Flush. Then the copies survive a crash, and a replay of the log needs nothing below C.
 //  3. Delete `revision` below C, and `kept` and tombstones up to C. The changes at C itself stay,
 //     for watchers that start at the compact revision.
@@ -27,6 +28,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -47,10 +49,13 @@ class Compaction {
   // The store, at revision `compacted_at`, was compacted to `compact_revision`. Requires: the
   // engine already contains this compaction.
   void Request(int64_t compact_revision, int64_t compacted_at);
+  // All changes after `revision` keep the versions up to it. Requires: no lower one than before.
+  void NoteKeptAfter(int64_t revision);
 
   // Handles up to `records_max` changes of stage 1, or does a later stage. True if there is more to
   // do. `trims` are those of the newest view.
-  absl::StatusOr<bool> Step(size_t records_max, const Trims& trims = Trims::default_instance());
+  absl::StatusOr<bool> Step(size_t records_max, const Trims& trims = Trims::default_instance(),
+                            bool may_flush = true);
 
   // Nothing that a reader needs at `compact_revision` or later is deleted while a copy of the
   // result exists. Requires: no higher compact revision was requested.
@@ -61,13 +66,6 @@ class Compaction {
   const std::atomic<int64_t>* dropped_to() const { return &dropped_to_; }
 
  private:
-  struct Job {
-    int64_t compact_revision = 0;
-    int64_t compacted_at = 0;
-    // The next change to scan.
-    Revision next;
-    bool scanned = false;
-  };
   // A version to copy to `kept`, and the change that replaced it.
   struct Replaced {
     Revision version;
@@ -75,11 +73,21 @@ class Compaction {
     // TrimEraser may have erased the version.
     bool is_trimmed = false;
   };
+  struct Job {
+    int64_t compact_revision = 0;
+    int64_t scan_through = 0;
+    // The next change to scan.
+    Revision next;
+    bool scanned = false;
+    // What the scan has found. While `copies`, it is sorted by descending version.
+    std::vector<Replaced> found = {};
+    bool copies = false;
+  };
 
   // Starts the newest requested job if none is under way. False if there is nothing to do.
   bool HasJob();
   absl::Status Scan(size_t records_max, const Trims& trims);
-  absl::Status Copy(const std::vector<Replaced>& replaced);
+  absl::Status Copy(size_t records_max);
   bool IsPinnedBelow(int64_t revision);
   void AllowDrops(int64_t compact_revision);
   void Drop();
@@ -92,6 +100,8 @@ class Compaction {
   std::mutex mutex_;
   // Protected by mutex_.
   std::optional<Job> requested_;
+  // The arguments of NoteKeptAfter. An earlier release may have applied the changes of other boots.
+  std::set<int64_t> kept_after_;
   // By the arguments of Pin.
   std::map<std::pair<int64_t, int64_t>, std::weak_ptr<const void>> pins_;
 };

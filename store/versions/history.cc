@@ -90,14 +90,15 @@ absl::StatusOr<bool> History::ReadVersion(Revision wanted, Revision successor,
   return Missing(wanted);
 }
 
-absl::Status History::ForEachChange(
-    int64_t revision, int64_t through,
-    absl::FunctionRef<void(int64_t revision, const Change& change)> visit) const {
-  const std::string end = RevisionKey({through + 1, 0});
-  const std::unique_ptr<Cursor> changes = records_->NewCursor(Family::kRevision, end);
+absl::Status History::ForEachChange(int64_t revision, int64_t through,
+                                    absl::FunctionRef<bool(Revision, const Change&)> visit) const {
+  // Without a bound, the cursor leaves the engine's cache as it is.
+  const std::unique_ptr<Cursor> changes = records_->NewCursor(Family::kRevision, {});
   for (changes->Seek(RevisionKey({revision + 1, 0})); changes->Valid(); changes->Next()) {
+    const Revision changed_at = DecodeRevision(changes->key().data());
+    if (changed_at.main > through) break;
     ASSIGN_OR_RETURN(const Change change, DecodeChange(changes->value()));
-    visit(DecodeRevision(changes->key().data()).main, change);
+    if (!visit(changed_at, change)) break;
   }
   return changes->status();
 }

@@ -65,16 +65,15 @@ class History {
   absl::StatusOr<bool> FindReplaced(const Change& change, Revision revision,
                                     OnDatum on_datum) const;
 
-  // Calls `visit` for each change after `revision` and up to `through`, in order. Requires:
-  // `revision` is not below the compact revision. Errors: as above.
-  absl::Status ForEachChange(
-      int64_t revision, int64_t through,
-      absl::FunctionRef<void(int64_t revision, const Change& change)> visit) const;
-
- private:
   // Reads the version `wanted`, which `successor` replaced.
   absl::StatusOr<bool> ReadVersion(Revision wanted, Revision successor, OnDatum on_datum) const;
 
+  // Calls `visit` for each change after `revision` and up to `through`, in order, until it returns
+  // false. Requires: `revision` is not below the compact revision. Errors: as above.
+  absl::Status ForEachChange(int64_t revision, int64_t through,
+                             absl::FunctionRef<bool(Revision, const Change&)> visit) const;
+
+ private:
   const Reader* const records_;
   const std::atomic<int64_t>* const dropped_to_;
 };

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -34,7 +36,7 @@ class KeySpace {
   // `state` reads `datum`, `deleted`, `presence` and `value` at one point in time. It must outlive
   // this.
   KeySpace(const Reader* state, History history) : state_(state), history_(history) {}
-  // Counts with the help of `counts`. `revision` is that of `state`. `counts` must outlive this.
+  // `revision` is that of `state`. `counts` help to count. They may be null, or must outlive this.
   KeySpace(const Reader* state, History history, KeyCounts* counts, int64_t revision)
       : state_(state), history_(history), counts_(counts), revision_(revision) {}
 
@@ -69,6 +71,16 @@ class KeySpace {
   absl::StatusOr<bool> Find(std::string_view key, int64_t at, OnDatum on_datum) const;
   absl::Status ScanNewest(const KeyRange& range, VisitDatum visit) const;
   absl::Status ScanPast(const KeyRange& range, int64_t at, VisitDatum visit) const;
+  // Looks up each key that has changed since `at` in the history. If `gives_up` returns true after
+  // a lookup, which has found the key or not, this returns the key at which the scan must go on.
+  absl::StatusOr<std::optional<std::string>> ScanByLookups(
+      const KeyRange& range, int64_t at, absl::FunctionRef<bool(bool found)> gives_up,
+      VisitDatum visit) const;
+  // Reads all changes since `at` instead. Visits nothing and returns false if too many of the keys
+  // have changed.
+  absl::StatusOr<bool> ScanByChanges(const KeyRange& range, int64_t at, VisitDatum visit) const;
+  // After this many lookups, it is probably faster to read all changes since `at`.
+  int64_t LookupsMax(int64_t at) const;
   // Reads the creations and deletions since `revision`, if that helps to count.
   absl::Status RecallCounts(int64_t revision) const;
   // Like Count, for a part of a block.

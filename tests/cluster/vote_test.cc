@@ -71,7 +71,7 @@ class MemberProcess {
     driver_ = std::make_unique<raft::Driver>(
         options, std::move(start),
         raft::Driver::Parts{&inbox_, &sender_, log_.get(), log_writer_.get(), applier_.get(),
-                            &publishes_, &answers_, &reads_, &fetches_, nullptr},
+                            &publishes_, &answers_, &reads_, /*post_fetch=*/nullptr, nullptr},
         base::TimePoint(), nullptr);
   }
 
@@ -99,7 +99,6 @@ class MemberProcess {
   raft::PublishTable publishes_;
   raft::AnswerQueue answers_;
   raft::AnswerQueue reads_;
-  raft::AnswerQueue fetches_;
   std::unique_ptr<raft::LogWriter> log_writer_;
   std::unique_ptr<raft::Applier> applier_;
   std::unique_ptr<raft::Driver> driver_;

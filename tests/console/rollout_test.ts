@@ -91,6 +91,9 @@ scene(
     await ann.checks("start-dark");
     await ann.confirm("Start the rollout");
     await ann.sees("no application with the label zone=<b>");
+    await ann.visit("review");
+    await ann.row(/The rollout waits: no application with the label zone=<b>/).waitFor();
+    await ann.find("link", "Proposal 1").click();
     await decide(ann, "Promote the stage");
     await ann.row(/web@b.*2Healthy/).waitFor();
     await ann.sees(/Canaries: 1 of 3baked for [1-9]/);

@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "base/age/sealed.h"
 #include "base/age/stream.h"
 #include "base/sha256.h"
 #include "base/status.h"
@@ -49,6 +50,8 @@ void ExpectRefused(std::string_view file, size_t piece_bytes, std::string_view p
 void FuzzAge(uint8_t choice, std::string_view input) {
   const size_t piece_bytes = 1 + input.size() / (1 + choice);
   ExpectRefused(input, piece_bytes, "");
+  CHECK(!age::Unseal({kIdentity}, input).ok());
+  CHECK(absl::IsInvalidArgument(age::CountRecipients(input).status()) != age::IsSealed(input));
 
   std::string file;
   std::string read;

@@ -270,6 +270,7 @@ AGE_STANZA = f"-> X25519 {'E' * 43}\n{'E' * 43}\n"
 AGE_END = b"--- " + b"E" * 43 + b"\n" + bytes(40)
 ARCHIVE = {
     "age": AGE_START + AGE_STANZA.encode() + AGE_END,
+    "age_armor": b"a\3-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n-----END AGE ENCRYPTED FILE-----\n",
     "age_many_keys": AGE_START + repeated(AGE_STANZA, 6) + AGE_END,
     "age_chunks": b"a\7" + repeated("ab", 16),
     "heartbeat": log_object(),

@@ -243,7 +243,8 @@ void SimNode::BuildParts(Running* running, raft::NodeStart start) {
       options, std::move(start),
       raft::Driver::Parts{running->inbox.get(), running->sender.get(), running->observed_log.get(),
                           running->log_writer.get(), running->applier.get(), &running->publishes,
-                          &running->answers, &running->reads, &running->fetches,
+                          &running->answers, &running->reads,
+                          [queue = &running->fetches](auto fetch) { queue->Push({fetch}); },
                           running->snapshots.get()},
       clock_.Now(), nullptr);
   running->driver->set_trace([this](const std::string& line) { OnTrace(line); });

@@ -13,6 +13,7 @@
 #include "client/ctl/json.h"
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
+#include "common/verdicts.h"
 
 namespace client {
 namespace {
@@ -74,16 +75,16 @@ bool MayPollAgain(const absl::Status& status) {
   return status.ok() || IsInDoubt(status) || absl::IsResourceExhausted(status);
 }
 
-absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
-                                                                   const std::string& prefix,
-                                                                   int64_t revision,
-                                                                   int64_t deletes_until) {
+absl::StatusOr<datum::applications::ListResponse> ListApplications(
+    const Client& client, const std::string& prefix, int64_t revision, int64_t deletes_until,
+    const std::vector<std::string>& keys) {
   const etcdserverpb::RangeRequest range = PrefixOf(prefix);
   datum::applications::ListRequest request;
   request.set_key(range.key());
   request.set_range_end(range.range_end());
   request.set_revision(revision);
   request.set_deletes_until(deletes_until);
+  common::AskAbout(keys, &request);
   auto listing = client.Applications(request);
   if (!absl::IsUnimplemented(listing.status())) return listing;
   return absl::FailedPreconditionError(

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
@@ -23,10 +24,9 @@ std::string CountOfApplications(int count);
 // True for OK, and for the temporary errors after which polling goes on.
 bool MayPollAgain(const absl::Status& status);
 
-// The revisions are those of a ListRequest. Errors: as in client/client.h.
-absl::StatusOr<datum::applications::ListResponse> ListApplications(const Client& client,
-                                                                   const std::string& prefix,
-                                                                   int64_t revision = 0,
-                                                                   int64_t deletes_until = 0);
+// The revisions and keys are those of a ListRequest. Errors: as in client/client.h.
+absl::StatusOr<datum::applications::ListResponse> ListApplications(
+    const Client& client, const std::string& prefix, int64_t revision = 0,
+    int64_t deletes_until = 0, const std::vector<std::string>& keys = {});
 
 }  // namespace client

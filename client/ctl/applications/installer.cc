@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/age/sealed.h"
 #include "base/crc32c.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -77,36 +78,45 @@ bool Installer::AwaitKilledRun(const Predicate& gives_up) const {
 }
 
 void Installer::Take(KeysAtMoment keys, const Predicate& may_have_ended) {
-  is_trial_written_ = false;
+  if (phase_ == kWritten) phase_ = trial_.rollout() == 0 ? kNone : kOffered;
   // A failed trial returns to the good files. So first add what was written during the last trial.
-  if (trial_.has_value() && report_.tried_ms() == 0 && folder_.HasTrial()) {
+  if (phase_ == kOffered && folder_.HasTrial()) {
     stored_ = keys;
-    LeaveEndedTrial();
+    InstallStored();
   }
-  if (trial_.has_value() && Try(keys, may_have_ended)) {
-    stored_ = std::move(keys);
-    return;
+  const bool tries = phase_ != kNone && Try(keys, may_have_ended);
+  stored_ = std::move(keys);
+  if (!tries) LeaveTrial();
+}
+
+void Installer::InstallStored() {
+  if (!stored_.has_value()) {
+    ReturnToGood();
+    RepeatReload();
+    return PlanReload();
   }
-  ForgetTrial();
-  stored_.reset();
-  Files files = FilesOf(&keys);
+  KeysAtMoment keys = *std::exchange(stored_, std::nullopt);
+  absl::StatusOr<Files> opened = FilesOf(&keys);
+  Files files = opened.ok() ? std::move(*opened) : Files();
   if (folder_.HasTrial() && !folder_.Has(files) && SyncedFolder::Has(files, folder_.Good()))
     ReturnToGood();
   // Files that were refused must not come back with each new connection.
   const bool is_repeated = !refusal_.ok() && files == refused_files_;
-  if (!is_repeated || WantsRetry()) {
+  if (!opened.ok()) {
+    // The identity file may change at any time.
+    const bool is_new = std::exchange(refusal_, opened.status()) != opened.status();
+    retry_pause_ = is_new ? kFirstRetry : std::min(2 * retry_pause_, kLongestRetry);
+    retry_at_ = clock_.Now() + retry_pause_;
+    refused_files_.clear();
+    if (is_new) NoteRefusal(keys.revision);
+  } else if (!is_repeated || WantsRetry()) {
     if (!folder_.Has(files)) RepeatReload();
-    refusal_ = Install(files, keys.revision);
+    refusal_ = Install(files, keys.revision, /*rollout=*/0);
     refused_files_ = refusal_.ok() ? Files() : std::move(files);
     retry_pause_ = is_repeated ? std::min(2 * retry_pause_, kLongestRetry) : kFirstRetry;
     const bool is_final = refusal_.ok() || absl::IsAborted(refusal_);
     retry_at_ = is_final ? base::kForever : clock_.Now() + retry_pause_;
-    report_.set_refusal(
-        base::AsUtf8(std::string(refusal_.message()), ReportRequest::REFUSAL_BYTES_MAX));
-    if (!refusal_.ok()) {
-      std::cerr << "Refused revision " << keys.revision << ": "
-                << base::Printable(report_.refusal()) << "\n";
-    }
+    NoteRefusal(keys.revision);
   }
   // The trial must end also if a check has refused the stored keys.
   ReturnToGood();
@@ -117,6 +127,14 @@ void Installer::Take(KeysAtMoment keys, const Predicate& may_have_ended) {
   report_.set_tries(!folder_.Good().empty());
 }
 
+void Installer::NoteRefusal(int64_t revision) {
+  report_.set_refusal(
+      base::AsUtf8(std::string(refusal_.message()), ReportRequest::REFUSAL_BYTES_MAX));
+  if (refusal_.ok()) return;
+  std::cerr << "Refused revision " << revision << ": " << base::Printable(report_.refusal())
+            << "\n";
+}
+
 void Installer::ForgetRevisions() {
   report_.clear_accepted_revision();
   report_.clear_refused_revision();
@@ -124,24 +142,35 @@ void Installer::ForgetRevisions() {
 
 void Installer::SetTrial(datum::applications::Trial trial) {
   if (trial.rollout() != report_.rollout()) {
-    is_trial_written_ |= trial.written_as() > 0 && report_.tried_ms() > 0;
-    ForgetTrial();
+    const bool is_written = phase_ == kWritten || (phase_ == kRunning && trial.written_as() > 0);
+    EndTrial();
+    if (is_written) phase_ = kWritten;
     report_.set_rollout(trial.rollout());
     report_.clear_trial_failure();
   }
-  if (trial.rollout() != 0 && report_.trial_failure().empty()) trial_ = std::move(trial);
+  if (!report_.trial_failure().empty()) return;
+  trial_ = std::move(trial);
+  if (phase_ == kNone && trial_.rollout() != 0) phase_ = kOffered;
 }
 
 bool Installer::Try(KeysAtMoment keys, const Predicate& may_have_ended) {
-  for (const auto& change : trial_->changes()) {
+  for (const auto& change : trial_.changes()) {
     datum::config::Change& datum = keys.datums[change.key()];
     if (datum.mod_revision() != change.mod_revision()) return false;
     datum.set_value(change.value());
     if (change.deleted()) keys.datums.erase(change.key());
   }
+  if (std::exchange(compared_for_, trial_.rollout()) != trial_.rollout()) {
+    const bool fails = !RunHook("--health", wanted_.health, folder_.Current()).ok();
+    was_harmed_ &= fails;
+    report_.mutable_before()->set_failing(fails && !was_harmed_ ? "--health" : "");
+  }
   // Never cancel a running trial: if it ended by being written, the old values would come back.
-  const absl::Status installed =
-      Install(FilesOf(&keys), keys.revision, report_.tried_ms() == 0 ? may_have_ended : nullptr);
+  const absl::StatusOr<Files> files = FilesOf(&keys);
+  const absl::Status installed = !files.ok()
+                                     ? files.status()
+                                     : Install(*files, keys.revision, trial_.rollout(),
+                                               phase_ == kOffered ? may_have_ended : nullptr);
   if (!installed.ok()) {
     if (!absl::IsCancelled(installed)) FailTrial(installed);
     return false;
@@ -151,7 +180,7 @@ bool Installer::Try(KeysAtMoment keys, const Predicate& may_have_ended) {
   report_.clear_refused_revision();
   report_.clear_refusal();
   report_.set_accepted_revision(keys.revision);
-  if (report_.tried_ms() > 0) return true;
+  if (std::exchange(phase_, kRunning) == kRunning) return true;
   report_.set_tried_ms(1);
   tried_from_ = clock_.Now();
   checks_at_ = tried_from_ + kHealthPause;
@@ -160,11 +189,14 @@ bool Installer::Try(KeysAtMoment keys, const Predicate& may_have_ended) {
 
 bool Installer::CheckHealth() {
   const base::TimePoint began = clock_.Now();
-  if (report_.tried_ms() == 0 || began < checks_at_) return false;
+  if (phase_ != kRunning || began < checks_at_) return false;
   const absl::Status checked = RunHook("--health", wanted_.health, folder_.Current());
   checks_at_ = clock_.Now() + kHealthPause;
   report_.set_tried_ms((began - tried_from_) / std::chrono::milliseconds(1));
-  if (!checked.ok()) FailTrial(checked);
+  // A check that has failed before the trial counts again once it has passed.
+  if (checked.ok()) report_.clear_before();
+  was_harmed_ = !checked.ok() && report_.before().failing().empty();
+  if (was_harmed_) FailTrial(checked);
   return true;
 }
 
@@ -174,29 +206,24 @@ void Installer::FailTrial(const absl::Status& why) {
   std::cerr << "Refused rollout " << report_.rollout() << ": "
             << base::Printable(report_.trial_failure()) << "\n";
   retry_pause_ = kFirstRetry;
-  ForgetTrial();
+  EndTrial();
 }
 
-void Installer::ForgetTrial() {
-  trial_.reset();
+void Installer::EndTrial() {
   // The program has accepted the revision only together with the trial's values.
-  if (report_.tried_ms() > 0) report_.clear_accepted_revision();
+  if (phase_ == kRunning) report_.clear_accepted_revision();
   report_.clear_tried_ms();
+  phase_ = kNone;
+  trial_.Clear();
 }
 
 void Installer::LeaveTrial() {
-  ForgetTrial();
-  if (stored_.has_value()) return Take(*std::move(stored_));
-  ReturnToGood();
-  RepeatReload();
-  PlanReload();
+  EndTrial();
+  InstallStored();
 }
 
 void Installer::LeaveEndedTrial() {
-  if (report_.tried_ms() > 0 || is_trial_written_ || !folder_.HasTrial()) return;
-  auto next = std::exchange(trial_, std::nullopt);
-  LeaveTrial();
-  trial_ = std::move(next);
+  if (phase_ <= kOffered && folder_.HasTrial()) InstallStored();
 }
 
 void Installer::PlanReload() {
@@ -225,7 +252,7 @@ void Installer::ReturnToGood() const {
               << std::flush;
 }
 
-Files Installer::FilesOf(KeysAtMoment* keys) {
+absl::StatusOr<Files> Installer::FilesOf(KeysAtMoment* keys) {
   Files files;
   std::vector<std::string> unfit;
   for (auto& [key, datum] : keys->datums) {
@@ -239,14 +266,43 @@ Files Installer::FilesOf(KeysAtMoment* keys) {
     std::cerr << "Warning: no file can have the name of " << Examples(unfit) << "\n";
   }
   unfit_ = std::move(unfit);
+  RETURN_IF_ERROR(OpenSecrets(&files));
   return files;
 }
 
-absl::Status Installer::Install(const Files& files, int64_t revision,
+absl::Status Installer::OpenSecrets(Files* files) const {
+  std::vector<std::string> sealed;
+  for (const auto& [name, content] : *files) {
+    if (age::IsSealed(content)) sealed.push_back(prefix_ + name);
+  }
+  if (sealed.empty()) return absl::OkStatus();
+  if (wanted_.identity_file.empty()) {
+    // Outside a policy, an age file is a value like others. The user's commands may open it.
+    ASSIGN_OR_RETURN(const bool has_secret, has_secret_ ? has_secret_(sealed) : true);
+    if (!has_secret) return absl::OkStatus();
+    return absl::FailedPreconditionError("--identity-file is needed to open " +
+                                         Examples(sealed, "secret"));
+  }
+  const auto identities = age::ReadIdentities(wanted_.identity_file);
+  if (!identities.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("there is no identity: ", identities.status().message()));
+  }
+  for (const std::string& key : sealed) {
+    std::string& content = (*files)[key.substr(prefix_.size())];
+    absl::StatusOr<std::string> plain = age::Unseal(*identities, content);
+    if (!plain.ok())
+      return absl::UnknownError(absl::StrCat(GoQuoted(key), ": ", plain.status().message()));
+    content = *std::move(plain);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Installer::Install(const Files& files, int64_t revision, int64_t rollout,
                                 const Predicate& is_unwanted) {
   if (files.empty()) return absl::AbortedError("no key has the prefix " + GoQuoted(prefix_));
   if (folder_.HasTrial() && folder_.Has(files)) {
-    if (trial_) return absl::OkStatus();
+    if (rollout != 0) return absl::OkStatus();
     RETURN_IF_ERROR(folder_.RenameCurrent(revision));
     return Keep(files, folder_.Current(), revision);
   }
@@ -269,10 +325,9 @@ absl::Status Installer::Install(const Files& files, int64_t revision,
   };
   // A reload may skip the revision that it has loaded, so a trial needs a number of its own.
   const std::string number =
-      trial_ ? absl::StrCat(revision, ".", trial_->rollout()) : absl::StrCat(revision);
+      rollout != 0 ? absl::StrCat(revision, ".", rollout) : absl::StrCat(revision);
   if (!wanted_.check.empty()) RETURN_IF_ERROR(folder_.TryDeletes(files, number, check));
-  ASSIGN_OR_RETURN(const SyncedFolder::Path version,
-                   folder_.Prepare(files, number, trial_.has_value()));
+  ASSIGN_OR_RETURN(const SyncedFolder::Path version, folder_.Prepare(files, number, rollout != 0));
   absl::Status checked = check(version);
   if (is_unwanted && is_unwanted()) checked.Update(absl::CancelledError());
   if (!checked.ok()) {
@@ -282,25 +337,25 @@ absl::Status Installer::Install(const Files& files, int64_t revision,
   if (!folder_.Current().empty()) RETURN_IF_ERROR(folder_.SetOwesReload(true));
   RETURN_IF_ERROR(folder_.SwitchTo(version));
   absl::Status reloaded = Reload(version);
-  if (reloaded.ok()) return Keep(files, version, revision);
+  if (reloaded.ok() && rollout != 0)
+    std::cout << "Trying rollout " << rollout << "\n" << std::flush;
+  if (reloaded.ok()) return rollout != 0 ? reloaded : Keep(files, version, revision);
   // The program may need the first files before it can start.
   if (good.empty()) return reloaded;
   RETURN_IF_ERROR(SwitchBackTo(good));
-  if (!Reload(good).ok() || trial_) return reloaded;
+  if (!Reload(good).ok() || rollout != 0) return reloaded;
   RETURN_IF_ERROR(folder_.MarkRefused(files));
   return absl::AbortedError(reloaded.message());
 }
 
 absl::Status Installer::Keep(const Files& files, const SyncedFolder::Path& version,
                              int64_t revision) {
-  if (trial_) {
-    std::cout << "Trying rollout " << trial_->rollout() << "\n" << std::flush;
-  } else {
-    good_files_.clear();
-    RETURN_IF_ERROR(folder_.MarkGood(version));
-    if (SyncedFolder::Has(files, version)) good_files_ = files;
-    std::cout << "Switched to revision " << revision << "\n" << std::flush;
-  }
+  good_files_.clear();
+  RETURN_IF_ERROR(folder_.MarkGood(version));
+  if (SyncedFolder::Has(files, version)) good_files_ = files;
+  // The former version has the former secrets.
+  if (!wanted_.identity_file.empty()) WarnOf(folder_.ResetSpares().status());
+  std::cout << "Switched to revision " << revision << "\n" << std::flush;
   return absl::OkStatus();
 }
 
@@ -329,7 +384,12 @@ absl::Status Installer::RunHook(const char* flag, const std::string& command,
                              .output_bytes_max = kCommandOutputBytes,
                              .guarded_in = guarded_in});
   if (ran.ok()) return absl::OkStatus();
-  return absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
+  absl::Status failed =
+      absl::UnknownError(absl::StrCat(flag, " has failed: ", ran.status().message()));
+  if (wanted_.identity_file.empty()) return failed;
+  // The output may quote a secret, and each reader of the keys sees the report.
+  WarnOf(failed);
+  return absl::UnknownError(absl::StrCat(flag, " has failed. The log of sync has its output"));
 }
 
 }  // namespace client

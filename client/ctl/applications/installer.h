@@ -13,6 +13,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -28,6 +29,7 @@ struct SyncArguments {
   std::string health;
   absl::Duration timeout = absl::Seconds(30);
   std::string name;
+  std::string identity_file;
   std::vector<std::string> labels;
   bool once = false;
 };
@@ -53,6 +55,10 @@ class Installer {
   // The next member may have been restored, so that the same numbers mean other revisions.
   void ForgetRevisions();
 
+  // Tells whether a policy seals one of some keys. It may be null while Take is not called.
+  using HasSecret = std::function<absl::StatusOr<bool>(const std::vector<std::string>& keys)>;
+  void set_has_secret(HasSecret has_secret) { has_secret_ = std::move(has_secret); }
+
   // Takes effect at the next Take, whose keys must be read after the trial has come.
   void SetTrial(datum::applications::Trial trial);
   // Returns true if a check was due, and has changed the report.
@@ -62,22 +68,32 @@ class Installer {
   // Like LeaveTrial, but only if the trial has ended without being written. A next trial stays set.
   void LeaveEndedTrial();
   // True from the message that the trial was written until the next Take.
-  bool is_trial_written() const { return is_trial_written_; }
+  bool is_trial_written() const { return phase_ == kWritten; }
 
  private:
+  // Where `trial_` stands. In kWritten, the folder has the last trial, and `trial_` may be the
+  // next.
+  enum Phase { kNone, kOffered, kRunning, kWritten };
+
   // Installs the keys with the trial over them. Returns false if it has not done so.
   bool Try(KeysAtMoment keys, const Predicate& may_have_ended);
+  // Installs `stored_`, or else returns to the good files.
+  void InstallStored();
   void FailTrial(const absl::Status& why);
-  void ForgetTrial();
+  void EndTrial();
   void ReturnToGood() const;
   // Schedules a retry: after a failed reload, the program may still run with bad files.
   void PlanReload();
   void RepeatReload();
-  Files FilesOf(KeysAtMoment* keys);
+  // Opens the sealed values.
+  absl::StatusOr<Files> FilesOf(KeysAtMoment* keys);
+  absl::Status OpenSecrets(Files* files) const;
+  void NoteRefusal(int64_t revision);
   // Errors: Aborted if the files are the cause for certain. Cancelled if `is_unwanted`.
-  absl::Status Install(const Files& files, int64_t revision,
+  // `rollout` is 0 for the stored keys.
+  absl::Status Install(const Files& files, int64_t revision, int64_t rollout,
                        const Predicate& is_unwanted = nullptr);
-  // Call this when the program has loaded `version`. Marks it as good, unless it is a trial.
+  // Call this when the program has loaded the stored keys as `version`.
   absl::Status Keep(const Files& files, const SyncedFolder::Path& version, int64_t revision);
   absl::Status SwitchBackTo(const SyncedFolder::Path& good) const;
   absl::Status Reload(const SyncedFolder::Path& version) const;
@@ -89,6 +105,7 @@ class Installer {
   const SyncedFolder& folder_;
   const base::Clock& clock_;
   datum::applications::ReportRequest report_;
+  HasSecret has_secret_;
   // The keys that no file can be named after, as in the last warning.
   std::vector<std::string> unfit_;
   // Empty if this run has not accepted any files, or if the user's commands change them.
@@ -97,8 +114,12 @@ class Installer {
   Files refused_files_;
   base::Duration retry_pause_;
   base::TimePoint retry_at_ = base::kForever;
-  std::optional<datum::applications::Trial> trial_;
-  bool is_trial_written_ = false;
+  Phase phase_ = kNone;
+  datum::applications::Trial trial_;
+  // The last rollout before whose trial the health was checked.
+  int64_t compared_for_ = 0;
+  // The health check has failed since a trial. That is no old trouble, or a retry would pass.
+  bool was_harmed_ = false;
   // The stored keys, without the trial's values. They may be newer than the good files.
   std::optional<KeysAtMoment> stored_;
   base::TimePoint tried_from_;

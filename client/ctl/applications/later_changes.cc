@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -64,21 +65,43 @@ absl::StatusOr<Revisions> ReadPatiently(const Client& client, const Plan& plan, 
   }
 }
 
-std::set<uint64_t> IdsIn(const ListResponse& listing) {
-  std::set<uint64_t> ids;
-  for (const MemberApplications& member : listing.members()) {
-    ids.insert(member.accepted_ids().begin(), member.accepted_ids().end());
-    for (const Application& application : member.applications())
-      ids.insert(application.report().id());
+// The oldest revision that a follower of `key` had accepted before the wait. In a run without a
+// write, an application that has come since counts as one that had accepted nothing.
+int64_t LeastAccepted(const std::string& key, const Plan& plan, const ListResponse& before,
+                      const ListResponse& after) {
+  std::map<uint64_t, int64_t> accepted;
+  for (const ListResponse* listing : {&after, &before}) {
+    for (const MemberApplications& member : listing->members()) {
+      for (const Application& one : member.applications()) {
+        const auto& report = one.report();
+        const auto has_key = [&](const std::string& prefix) { return key.starts_with(prefix); };
+        const bool is_known =
+            listing == &before && report.accepted_revision() <= plan.present().revision;
+        if (std::ranges::any_of(report.prefixes(), has_key))
+          accepted[report.id()] = is_known ? report.accepted_revision() : 0;
+      }
+    }
   }
-  return ids;
+  int64_t least = plan.present().revision;
+  for (const auto& [id, revision] : accepted) least = std::min(least, revision);
+  return least;
 }
 
-bool IsUndoOfCluster(const Client& client, int64_t revision) {
+// True if a new key takes back a delete after the revision `accepted`. If a compaction has dropped
+// that delete, only an undo counts.
+absl::StatusOr<bool> TakesDeleteBack(const Client& client, const Plan& plan, const std::string& key,
+                                     int64_t created_at, int64_t accepted) {
+  if (accepted == plan.present().revision) return false;
+  ASSIGN_OR_RETURN(const auto last, LastChangesOf(client, key, "", plan.present().revision));
+  if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
+  ASSIGN_OR_RETURN(const auto creation, LastChangesOf(client, key, "", created_at));
+  if (!creation.changes().empty() &&
+      creation.changes(0).message().starts_with(store::kUndoMessageStart))
+    return true;
   datum::policy::OutcomeRequest request;
-  request.set_revision(revision);
+  request.set_revision(created_at);
   const auto answer = WhileBusy(absl::Seconds(1), [&] { return client.RolloutOutcome(request); });
-  return answer.ok() && answer->outcome().undone_as() == revision;
+  return answer.ok() && answer->outcome().undone_as() == created_at;
 }
 
 }  // namespace
@@ -86,12 +109,12 @@ bool IsUndoOfCluster(const Client& client, int64_t revision) {
 absl::StatusOr<datum::config::HistoryResponse> LastChangesOf(const Client& client,
                                                              const std::string& key,
                                                              const std::string& range_end,
-                                                             int64_t at, int limit) {
+                                                             int64_t at) {
   datum::config::HistoryRequest request;
   request.set_key(key);
   request.set_range_end(range_end);
   request.mutable_at()->set_revision(at);
-  request.set_limit(limit);
+  request.set_limit(1);
   while (true) {
     auto page = WhileBusy(absl::Seconds(1), [&] { return client.History(request); });
     // A compaction has passed `at`.
@@ -109,83 +132,13 @@ absl::Status CheckNotRestored(const Client& client, const Plan& plan, int64_t wr
   return ReadPatiently(client, plan, written).status();
 }
 
-void LaterChanges::Begin(const ListResponse& listing) {
-  seen_ids_ = IdsIn(listing);
-  bool is_one_starting = false;
-  for (const MemberApplications& member : listing.members()) {
-    for (const Application& one : member.applications()) {
-      int64_t accepted = one.report().accepted_revision();
-      if (accepted > plan_.present().revision) accepted = 0;
-      is_one_starting |= accepted == 0;
-      for (const std::string& prefix : one.report().prefixes()) {
-        Subscribers& subscribers = subscribers_[prefix];
-        subscribers.least_accepted = std::min(subscribers.least_accepted, accepted);
-        subscribers.may_lack_delete |= one.may_lack_delete();
-      }
-    }
-  }
-  if (is_one_starting || plan_.Keys(Plan::kChanged).empty()) ReadDeletes();
-}
-
-// Reads the deletes before the wait, because a compaction may drop them meanwhile, and members may
-// not set `may_lack_delete` for a new application.
-void LaterChanges::ReadDeletes() {
-  if (!plan_.owns_prefix()) return;
-  const auto keys = PrefixOf(plan_.prefix());
-  const auto newest =
-      LastChangesOf(client_, keys.key(), keys.range_end(), plan_.present().revision, 1000);
-  if (!newest.ok()) return;
-  for (const datum::config::Change& change : newest->changes()) {
-    if (change.deleted()) deleted_at_.emplace(change.key(), change.mod_revision());
-  }
-}
-
-void LaterChanges::AddNewApplications(const ListResponse& polled) {
-  std::set<uint64_t> ids = IdsIn(polled);
-  std::erase_if(ids, [&](uint64_t id) { return !seen_ids_.insert(id).second; });
-  const auto take = [&](const ListResponse& listing) {
-    for (const MemberApplications& member : listing.members()) {
-      for (const Application& one : member.applications()) {
-        if (ids.erase(one.report().id()) == 0) continue;
-        for (const std::string& prefix : one.report().prefixes())
-          subscribers_[prefix].least_accepted = 0;
-      }
-    }
-  };
-  take(polled);
-  // A poll lists the applications that have accepted only by id, so ask again for their prefixes.
-  if (!ids.empty()) take(ListApplications(client_, plan_.prefix(), 0, 0).value_or(ListResponse()));
-  if (!ids.empty()) subscribers_[""].least_accepted = 0;
-}
-
-absl::StatusOr<bool> LaterChanges::WasAwaited(const std::string& key, int64_t created_at) const {
-  const int64_t planned_at = plan_.present().revision;
-  int64_t accepted = planned_at;
-  bool may_lack_delete = false;
-  for (const auto& [prefix, subscribers] : subscribers_) {
-    if (!key.starts_with(prefix)) continue;
-    accepted = std::min(accepted, subscribers.least_accepted);
-    may_lack_delete |= subscribers.may_lack_delete;
-  }
-  if (const auto* const datum = plan_.present().Find(key)) return accepted < datum->mod_revision();
-  if (accepted == planned_at) return false;
-  if (deleted_at_.contains(key)) return accepted < deleted_at_.at(key);
-  ASSIGN_OR_RETURN(const auto last, LastChangesOf(client_, key, "", planned_at, 1));
-  if (!last.changes().empty()) return accepted < last.changes(0).mod_revision();
-  if (accepted >= last.compact_revision()) return false;
-  // A compaction may have dropped this key's delete. The key counts as awaited only if an undo has
-  // created it again, or if that history is gone too and `may_lack_delete` is set.
-  ASSIGN_OR_RETURN(const auto later, LastChangesOf(client_, key, "", created_at, 1));
-  if (later.changes().empty() || later.compact_revision() >= created_at)
-    return may_lack_delete || IsUndoOfCluster(client_, created_at);
-  return later.changes(0).message().starts_with(store::kUndoMessageStart);
-}
-
-absl::Status LaterChanges::CheckNotReplaced(int64_t written) const {
-  ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client_, plan_, written));
+absl::Status CheckNotReplaced(const Client& client, const Plan& plan, int64_t written,
+                              const ListResponse& before) {
+  ASSIGN_OR_RETURN(const Revisions now, ReadPatiently(client, plan, written));
+  std::optional<ListResponse> after;
   std::map<std::string, int64_t> own;
-  for (const std::string& key : plan_.Keys(Plan::kChanged)) own[key] = written;
-  for (const std::string& key : plan_.Keys(Plan::kDeleted)) own[key] = 0;
+  for (const std::string& key : plan.Keys(Plan::kChanged)) own[key] = written;
+  for (const std::string& key : plan.Keys(Plan::kDeleted)) own[key] = 0;
   std::vector<std::string> replaced;
   for (const auto& [key, revisions] : now) {
     const int64_t revision = revisions.changed;
@@ -195,9 +148,15 @@ absl::Status LaterChanges::CheckNotReplaced(int64_t written) const {
     }
     // This command did not write the key. Its change still matters if an application had not
     // accepted the state that the plan has read.
-    const datum::config::Change* const datum = plan_.present().Find(key);
+    const datum::config::Change* const datum = plan.present().Find(key);
     if (revision == (datum == nullptr ? 0 : datum->mod_revision())) continue;
-    ASSIGN_OR_RETURN(const bool was_awaited, WasAwaited(key, revisions.created));
+    if (!after.has_value())
+      after = written != 0 ? before : ListApplications(client, plan.prefix()).value_or(before);
+    const int64_t accepted = LeastAccepted(key, plan, before, *after);
+    ASSIGN_OR_RETURN(const bool was_awaited,
+                     datum != nullptr
+                         ? accepted < datum->mod_revision()
+                         : TakesDeleteBack(client, plan, key, revisions.created, accepted));
     if (was_awaited) replaced.push_back(key);
   }
   if (replaced.empty()) return absl::OkStatus();

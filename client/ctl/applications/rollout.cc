@@ -5,6 +5,7 @@
 #include <iostream>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -65,6 +66,7 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
   request.set_with_closed(wanted.all);
   ASSIGN_OR_RETURN(auto list, command->client->ProposalList(request));
   Rows rows;
+  std::vector<std::string> titles = {"ID", "STATE", "STAGE", "AUTHOR", "PREFIX", "MESSAGE"};
   for (const Proposal& each : std::exchange(*list.mutable_proposals(), {})) {
     if (!each.has_rollout()) continue;
     *list.add_proposals() = each;
@@ -72,9 +74,18 @@ Exit ListRollouts(Command* command, const RolloutArguments& wanted) {
                     each.rollout().has_begun() ? StageOfRollout(each.rollout()) : "-",
                     each.author().empty() ? "-" : each.author(), each.common_prefix(),
                     each.message()});
+    if (each.state() != Proposal::OPEN || !each.rollout().has_begun()) continue;
+    const auto shown = ReadProgress(*command->client, each.id()).value_or(ProgressResponse());
+    if (shown.progress().waiting().empty() || each.rollout().is_paused()) continue;
+    // Scripts know the other columns, so only a rollout that waits has this one.
+    list.mutable_proposals()->rbegin()->set_reason(shown.progress().waiting());
+    rows.back().push_back(ActivityOf(shown));
+    titles.resize(rows.back().size(), "WHY");
   }
-  PrintList(command->arguments.format, list,
-            {"ID", "STATE", "STAGE", "AUTHOR", "PREFIX", "MESSAGE"}, rows);
+  for (auto& row : rows) {
+    if (command->arguments.format == OutputFormat::kTable) row.resize(titles.size());
+  }
+  PrintList(command->arguments.format, list, titles, rows);
   return kDone;
 }
 
@@ -146,7 +157,7 @@ void AddRollout(CLI::App* parent, Arguments* arguments) {
   add("show", SteerRequest::NONE, "Prints the stage, its applications, and why it waits")
       ->add_flag("--wait", wanted->follows, "follow it to its end, and fail if its `apply` would");
   add("pause", SteerRequest::PAUSE, "Stops the bake time. The stage keeps the values");
-  add("resume", SteerRequest::RESUME, "Goes on, and replaces applications that have stopped");
+  add("resume", SteerRequest::RESUME, "Ends a pause, and the wait for applications that have left");
   add("promote", SteerRequest::PROMOTE,
       "Ends the stage now. After the last one, the change is written");
   add("abort", SteerRequest::ABORT, "Returns all applications to the stored keys")

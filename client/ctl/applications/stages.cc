@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -11,8 +12,10 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
+#include "base/time.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/applications.h"
+#include "client/ctl/connection/busy.h"
 
 namespace client {
 
@@ -38,7 +41,10 @@ std::string StageOfRollout(const datum::policy::Rollout& rollout) {
 std::string ActivityOf(const ProgressResponse& shown) {
   const datum::policy::Rollout& rollout = shown.proposal().rollout();
   const datum::policy::Progress& progress = shown.progress();
-  if (!progress.waiting().empty()) return "waits: " + progress.waiting();
+  const std::string& settings = progress.restarts().report().needs_restart();
+  if (!progress.waiting().empty())
+    return absl::StrCat("waits: ", progress.waiting(),
+                        settings.empty() ? "" : " (" + settings + ")");
   if (progress.canaries().empty() || rollout.stage() >= rollout.sizes_size()) return "";
   return absl::StrCat(
       "bakes for ", TimeOfMs(rollout.strategy().bake_ms()), " on ", rollout.sizes(rollout.stage()),
@@ -66,13 +72,33 @@ absl::StatusOr<ProgressResponse> ReadProgress(const Client& client, int64_t id) 
   return client.RolloutProgress(request);
 }
 
+// Returns OK if the rollout has ended by now.
+static absl::Status AbortLate(const Command& command, int64_t id) {
+  datum::policy::SteerRequest request;
+  request.set_id(id);
+  request.set_action(request.ABORT);
+  request.set_reason("its time limit of " +
+                     absl::FormatDuration(command.arguments.keys.rollout_timeout) + " is over");
+  const auto abort = [&] { return command.client->RolloutSteer(request); };
+  const absl::Status aborted = WhileBusy(absl::Seconds(1), abort).status();
+  const auto now = ReadProgress(*command.client, id);
+  if (now.ok() && now->proposal().state() != Proposal::OPEN) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("the time limit is over, and proposal ", id,
+                                         " may still be written: ", aborted.message()));
+}
+
 absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& proposal) {
   const std::string name =
       absl::StrCat(proposal.has_rollout() ? "rollout " : "proposal ", proposal.id());
   if (proposal.state() == Proposal::OPEN && proposal.rollout().has_begun())
     std::cerr << "The cluster runs " << name
               << ", also after Ctrl-C. To end it: datumctl rollout abort " << proposal.id() << "\n";
+  const base::SystemClock clock;
+  const base::TimePoint began = clock.Now();
+  std::set<std::string> unhealthy;
   for (std::string told;; absl::SleepFor(absl::Milliseconds(250))) {
+    if (absl::FromChrono(clock.Now() - began) >= command.arguments.keys.rollout_timeout)
+      RETURN_IF_ERROR(AbortLate(command, proposal.id()));
     const absl::StatusOr<ProgressResponse> shown = ReadProgress(*command.client, proposal.id());
     if (!MayPollAgain(shown.status()))
       return absl::AbortedError(
@@ -94,30 +120,19 @@ absl::StatusOr<Proposal> FollowProposal(const Command& command, const Proposal& 
     if (now.state() != Proposal::OPEN)
       return absl::AbortedError(
           absl::StrCat("nothing was written: ", name, " ", EndOfRollout(*shown)));
+    for (const datum::policy::Canary& canary : shown->progress().canaries()) {
+      const std::string& failing = canary.before().failing();
+      if (canary.state() == canary.HEALTHY && !failing.empty() && unhealthy.insert(failing).second)
+        std::cerr << "Note: " << base::Printable(canary.name())
+                  << " was unhealthy before the change, so this does not count: "
+                  << base::Printable(failing) << "\n";
+    }
     const std::string activity = ActivityOf(*shown);
     const std::string line =
         absl::StrCat("Rollout ", now.id(), ", ", StageOfRollout(now.rollout()), ", ", activity);
     if (!activity.empty() && std::exchange(told, line) != line)
       ProgressOutput(command) << base::Printable(line) << "\n" << std::flush;
   }
-}
-
-std::optional<std::pair<int64_t, std::string>> FindRollout(
-    const Client& client, const std::string& prefix,
-    absl::FunctionRef<bool(const std::string&)> concerns) {
-  const auto open = client.ProposalList({}).value_or(datum::policy::ProposalListResponse());
-  for (const Proposal& each : open.proposals()) {
-    const std::string& common = each.common_prefix();
-    if (!each.rollout().has_begun() || !(common.starts_with(prefix) || prefix.starts_with(common)))
-      continue;
-    datum::policy::ShowRequest request;
-    request.set_id(each.id());
-    const auto shown = client.ProposalShow(request).value_or(datum::policy::ShowResponse());
-    for (const auto& change : shown.changes()) {
-      if (concerns(change.edit().key())) return std::pair(each.id(), change.edit().key());
-    }
-  }
-  return std::nullopt;
 }
 
 absl::Status CheckServerHasRollouts(const Client& client) {

@@ -7,12 +7,9 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <ostream>
 #include <string>
-#include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "client/ctl/command.h"
 
 namespace client {
@@ -27,7 +24,7 @@ std::string EndOfRollout(const datum::policy::ProgressResponse& shown);
 absl::StatusOr<datum::policy::ProgressResponse> ReadProgress(const Client& client, int64_t id);
 
 // Prints the progress of an open proposal, and returns the proposal when it is written. It keeps
-// polling during outages.
+// polling during outages, and aborts the rollout after --rollout-timeout.
 // Errors: Aborted with the reason, if it has ended otherwise.
 absl::StatusOr<datum::policy::Proposal> FollowProposal(const Command& command,
                                                        const datum::policy::Proposal& proposal);
@@ -40,11 +37,5 @@ std::string StagesOf(const datum::policy::Strategy& strategy);
 
 // With JSON, stdout has only the result.
 std::ostream& ProgressOutput(const Command& command);
-
-// The id of a running rollout that changes a key for which `concerns` holds, with that key. Nothing
-// if there is none, or after an error.
-std::optional<std::pair<int64_t, std::string>> FindRollout(
-    const Client& client, const std::string& prefix,
-    absl::FunctionRef<bool(const std::string&)> concerns);
 
 }  // namespace client

@@ -11,9 +11,11 @@
 #include <string>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/time/clock.h"
+#include "base/age/keys.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -23,6 +25,8 @@
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/connection/busy.h"
+#include "client/ctl/flags.h"
+#include "client/ctl/secrets/recipients.h"
 #include "client/ctl/text.h"
 #include "client/subscription.h"
 
@@ -36,6 +40,11 @@ absl::StatusOr<KeysAtMoment> ReadCurrent(const Client& client, const std::string
   // Under a rate limit, FindClusterInCharge may use up the only allowed request each time.
   absl::SleepFor(absl::Seconds(1));
   return ReadPrefix(client, prefix, std::nullopt);
+}
+
+absl::StatusOr<bool> HasSecret(const Client& client, const std::vector<std::string>& keys) {
+  ASSIGN_OR_RETURN(const RecipientsByKey secrets, AskRecipients(client, keys));
+  return !secrets.empty();
 }
 
 // The loop of `datumctl sync`. It passes each revision of the prefix to the installer. It uses one
@@ -76,6 +85,8 @@ class SyncLoop {
     options.rounds_max = 1;
     ASSIGN_OR_RETURN(const auto client, Client::Create(options));
     installer_.ForgetRevisions();
+    installer_.set_has_secret(std::bind_front(HasSecret, std::cref(*client)));
+    const absl::Cleanup forget_client = [&] { installer_.set_has_secret(nullptr); };
     std::unique_ptr<Subscription> subscription;
     while (!stops_) {
       // Reset the errors of the output, because a named pipe may have got a new reader.
@@ -202,7 +213,9 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   if (prefix == "/") {
     RETURN_IF_ERROR(Confirm(arguments, {"the prefix \"/\" is the top of the store"}, Asks::kNever));
   }
-  ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or("")));
+  RETURN_IF_ERROR(age::ReadIdentities(wanted.identity_file).status());
+  ASSIGN_OR_RETURN(const auto folder, SyncedFolder::Open(arguments.keys.folder.value_or(""),
+                                                         !wanted.identity_file.empty()));
   // A file beyond `ulimit -f` must cause a refusal, and not end the process. This uses an empty
   // handler, because the user's commands would inherit SIG_IGN.
   std::signal(SIGXFSZ, [](int) {});
@@ -215,6 +228,7 @@ Exit RunSync(Command* command, const SyncArguments& wanted) {
   installer.LeaveTrial();
   if (!wanted.once) return SyncLoop(arguments.options, prefix, &installer).Run();
   ASSIGN_OR_RETURN(auto keys, ReadCurrent(*command->client, prefix));
+  installer.set_has_secret(std::bind_front(HasSecret, std::cref(*command->client)));
   installer.Take(std::move(keys));
   return installer.report().refused_revision() == 0 ? kDone : kFailed;
 }
@@ -248,6 +262,8 @@ void AddSync(CLI::App* parent, Arguments* arguments) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->check(CheckShortText)
       ->check(check_label);
+  AddIdentityFile(app, &wanted->identity_file);
+  app->get_option("--identity-file")->check(CheckNotBlank);
   app->add_flag("--once", wanted->once, "end after the present revision");
   AddNote(app,
           "The commands get the folder with the new files in DATUM_DIR, and their revision in\n"

@@ -206,7 +206,8 @@ absl::StatusOr<int> Lock(const fs::path& link, const fs::path& versions) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SyncedFolder>> SyncedFolder::Open(const std::string& path) {
+absl::StatusOr<std::unique_ptr<SyncedFolder>> SyncedFolder::Open(const std::string& path,
+                                                                 bool is_private) {
   if (path.empty()) return absl::InvalidArgumentError("the name of the folder is empty");
   std::error_code error;
   Path link = fs::absolute(path, error).lexically_normal();
@@ -214,7 +215,13 @@ absl::StatusOr<std::unique_ptr<SyncedFolder>> SyncedFolder::Open(const std::stri
   if (!link.has_filename()) link = link.parent_path();
   const Path versions = link.parent_path() / ("." + link.filename().string() + ".datum");
   RETURN_IF_ERROR(MakeRoomForLink(link, versions));
-  fs::create_directories(versions, error);
+  const bool is_new = fs::create_directories(versions, error);
+  if (is_private && !error) {
+    const fs::perms shut_out =
+        fs::perms::others_all | (is_new ? fs::perms::group_all : fs::perms());
+    if ((fs::status(versions, error).permissions() & shut_out) != fs::perms::none)
+      fs::permissions(versions, shut_out, fs::perm_options::remove, error);
+  }
   RETURN_IF_ERROR(StatusAt(versions, error));
   ASSIGN_OR_RETURN(const int lock, Lock(link, versions));
   return std::unique_ptr<SyncedFolder>(new SyncedFolder(link, versions, lock));

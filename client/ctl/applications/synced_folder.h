@@ -30,8 +30,10 @@ class SyncedFolder {
   using Path = std::filesystem::path;
 
   // Refuses a path that has other files, or that another process keeps. An empty folder passes its
-  // owner and permissions on.
-  static absl::StatusOr<std::unique_ptr<SyncedFolder>> Open(const std::string& path);
+  // owner and permissions on. With `is_private`, only the owner can enter a new folder, and only
+  // the owner and the group an earlier one.
+  static absl::StatusOr<std::unique_ptr<SyncedFolder>> Open(const std::string& path,
+                                                            bool is_private = false);
   ~SyncedFolder();
   SyncedFolder(const SyncedFolder&) = delete;
   SyncedFolder& operator=(const SyncedFolder&) = delete;

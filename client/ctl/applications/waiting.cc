@@ -149,29 +149,29 @@ std::map<std::string, bool> PrefixesWithin(const std::string& outer, const ListR
 class Waiter {
  public:
   Waiter(const Command& command, Plan* plan)
-      : command_(command),
-        wanted_(command.arguments.keys),
-        plan_(*plan),
-        later_(command.client.get(), plan) {}
+      : command_(command), wanted_(command.arguments.keys), plan_(*plan) {}
 
   absl::Status Run(const std::string& message, Asks asks) {
     if (wanted_.waits() && plan_.Keys(Plan::kChanged).empty()) FindEarlierChanges();
     // The rights of `put` and `del` need not cover a prefix.
     if (wanted_.waits() || (wanted_.rolls_out() && !plan_.prefix().empty()))
       RETURN_IF_ERROR(ListBeforeWrite());
+    plan_.ExpectApplications(VerdictsOn(plan_.present().revision + 1).size());
     ASSIGN_OR_RETURN(const int64_t written, plan_.Run(command_, message, asks));
     std::cout.flush();
     if (!wanted_.waits() || wanted_.dry_run) return absl::OkStatus();
-    later_.Begin(listing_);
     if (plan_.proposal().id() != 0) {
       RETURN_IF_ERROR(AwaitProposal(command_, plan_.proposal()));
-      return written == 0 ? absl::OkStatus() : later_.CheckNotReplaced(written);
+      return written == 0 ? absl::OkStatus()
+                          : CheckNotReplaced(*command_.client, plan_, written, listing_);
     }
+    // The canaries of a withdrawn rollout must return first.
+    if (written == 0 && plan_.has_replaced()) RETURN_IF_ERROR(ListBeforeWrite());
     RETURN_IF_ERROR(FindLastChanges(listing_));
     ASSIGN_OR_RETURN(const Outcome outcome, AskCluster(written));
     absl::Status judged =
         outcome.has_verdict() ? ReportVerdict(command_, outcome.verdict()) : Await(written);
-    if (judged.ok()) return later_.CheckNotReplaced(written);
+    if (judged.ok()) return CheckNotReplaced(*command_.client, plan_, written, listing_);
     if (written == 0) {
       return absl::AbortedError(absl::StrCat(judged.message(),
                                              ". An earlier run has written these keys. "
@@ -202,7 +202,23 @@ class Waiter {
       plan_.Warn("the member " + GoQuoted(member.name()) + " is too old to list its applications");
     }
     if (!is_followed) plan_.Warn("no application reports on " + GoQuoted(plan_.prefix()));
+    if (is_followed && wanted_.rolls_out()) WarnOfOfflineKeys();
     return absl::OkStatus();
+  }
+
+  // The canaries of other keys would carry these along.
+  void WarnOfOfflineKeys() {
+    const auto followed = PrefixesWithin(plan_.prefix(), listing_);
+    std::vector<std::string> keys = plan_.Keys(Plan::kChanged);
+    std::erase_if(keys, [&](const std::string& key) {
+      const auto has_key = [&](const auto& each) { return key.starts_with(each.first); };
+      const std::string folder = key.substr(0, key.rfind('/') + 1);
+      const auto stored = plan_.present().datums.lower_bound(folder);
+      const bool is_new =
+          stored == plan_.present().datums.end() || !stored->first.starts_with(folder);
+      return is_new || std::ranges::any_of(followed, has_key);
+    });
+    if (!keys.empty()) plan_.Warn("no connected application can try " + Examples(keys));
   }
 
   // Without a write, the applications must have the keys as they are. So a second run of a refused
@@ -225,7 +241,7 @@ class Waiter {
       if (!last_changes_.contains(prefix)) {
         const auto keys = PrefixOf(prefix);
         ASSIGN_OR_RETURN(const auto last, LastChangesOf(*command_.client, keys.key(),
-                                                        keys.range_end(), deletes_until_, 1));
+                                                        keys.range_end(), deletes_until_));
         last_changes_[prefix] = last.changes().empty() ? 0 : last.changes(0).mod_revision();
       }
       // The history has no change, perhaps after a compaction. Verdicts ignores an application that
@@ -238,9 +254,9 @@ class Waiter {
   // Returns true if the wait is over. A member that was silent may bring new prefixes.
   absl::StatusOr<bool> Poll(common::Verdicts* verdicts, int64_t revision) {
     ASSIGN_OR_RETURN(const ListResponse listing,
-                     ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_));
+                     ListApplications(*command_.client, plan_.prefix(), revision, deletes_until_,
+                                      plan_.Keys(Plan::kChanged)));
     RETURN_IF_ERROR(FindLastChanges(listing));
-    if (revision == plan_.present().revision) later_.AddNewApplications(listing);
     for (const auto& change : last_changes_) verdicts->Add(change);
     return verdicts->Take(listing, clock_.Now());
   }
@@ -255,7 +271,7 @@ class Waiter {
     return verdicts;
   }
 
-  // Returns an empty outcome if the cluster has no verdict, or one that lacks applications.
+  // Returns an empty outcome if the cluster has no wait for the change.
   absl::StatusOr<Outcome> AskCluster(int64_t written) {
     if (written == 0) return Outcome();
     absl::StatusOr<Outcome> outcome = AwaitOutcome(command_, written, &Outcome::has_verdict);
@@ -266,16 +282,14 @@ class Waiter {
     }
     asked_ = outcome.status();
     if (!outcome.ok()) return Outcome();
-    const Verdict& verdict = outcome->verdict();
-    // The cluster does not know the applications of a member that has died, but listing_ may.
-    const bool misses_some = !store::IsRefusal(verdict) && !verdict.is_late() &&
-                             verdict.accepted() + verdict.gone().count() <
-                                 VerdictsOn(written).Result().pending().count();
-    const bool is_blind = verdict.is_late() && verdict.accepted() + verdict.gone().count() +
-                                                       verdict.pending().count() +
-                                                       verdict.refused().count() ==
-                                                   0;
-    return misses_some || is_blind ? Outcome() : outcome;
+    // The cluster doubts a wait without applications while a member is silent. This command has
+    // listed them before its write.
+    Verdict& verdict = *outcome->mutable_verdict();
+    if (verdict.accepted() + verdict.gone().count() + verdict.pending().count() +
+            VerdictsOn(written).size() ==
+        0)
+      verdict.clear_is_late();
+    return outcome;
   }
 
   // True if the cluster may have a wait that this caller cannot see, and may still undo the change.
@@ -294,9 +308,7 @@ class Waiter {
       polled = is_over.status();
       return is_over.value_or(!MayPollAgain(polled));
     });
-    Verdict verdict = verdicts.Result();
-    verdict.set_is_late(!is_done);
-    return ReportVerdict(command_, verdict, polled);
+    return ReportVerdict(command_, verdicts.Result(!is_done), polled);
   }
 
   std::string Undo(int64_t written, const absl::Status& is_own) {
@@ -314,7 +326,6 @@ class Waiter {
   const base::SystemClock clock_;
   // The applications before the write.
   ListResponse listing_;
-  LaterChanges later_;
   // Why AskCluster has got no outcome.
   absl::Status asked_;
   // The rest is only set if there is nothing to write.

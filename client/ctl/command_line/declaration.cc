@@ -113,6 +113,11 @@ void AddGiven(CLI::App* app, const char* name, std::string* text, bool* given, c
   app->add_option_function<std::string>(name, take, help);
 }
 
+void AddMask(CLI::App* app, PrefixArguments* keys) {
+  app->add_flag("--mask", keys->masks, "print *** for each value that may be a secret")
+      ->envname("DATUMCTL_MASK");
+}
+
 void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
                  const std::string& help) {
   // As a list, CLI11 would split "[a,b]", and take the words that follow.
@@ -178,6 +183,8 @@ void AddReviewFlags(CLI::App* app, PrefixArguments* keys) {
       ->needs(propose);
   CLI::Option* const stages =
       AddStages(app, &keys->strategy, "applications try it before the write, in stages");
+  AddDuration(app, "--rollout-timeout", &keys->rollout_timeout,
+              "abort the rollout if it is not written by then, and fail (default: no limit)");
   app->add_option("--bypass", keys->bypass_reason,
                   "as an administrator, write without a review or stages")
       ->type_name("REASON")

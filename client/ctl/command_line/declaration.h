@@ -59,6 +59,7 @@ CLI::Option* AddText(CLI::App* app, const std::string& name, std::optional<std::
 void AddGiven(CLI::App* app, const char* name, std::string* text, bool* given, const char* help);
 void AddPatterns(CLI::App* app, const std::string& name, std::vector<std::string>* patterns,
                  const std::string& help);
+void AddMask(CLI::App* app, PrefixArguments* keys);
 void AddPaging(CLI::App* app, const std::string& what, int* limit, std::string* page);
 void AddNacosLogin(CLI::App* app, std::string* user, std::string* ca_file);
 // AddReviewFlags adds --message, --propose, --rollout and --bypass. AddWriteFlags also adds

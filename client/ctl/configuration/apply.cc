@@ -19,6 +19,7 @@
 #include "client/ctl/files/git_ignored.h"
 #include "client/ctl/files/syntax.h"
 #include "client/ctl/text.h"
+#include "re2/re2.h"
 
 namespace client {
 namespace {
@@ -72,11 +73,16 @@ void PlanFiles(const std::string& folder, Files files, const std::string& prefix
   const auto is_blank = [](const std::string& text) {
     return absl::StripAsciiWhitespace(text).empty();
   };
+  static const RE2 kIdentity("AGE-SECRET-KEY-1[0-9A-Z]{58}");
   std::vector<std::string> written;
   std::vector<std::string> emptied;
+  std::vector<std::string> identities;
   for (auto& [name, content] : files) {
     const datum::config::Change* const now = present.Find(prefix + name);
-    if (now == nullptr || now->value() != content) written.push_back(name);
+    if (now == nullptr || now->value() != content) {
+      written.push_back(name);
+      if (RE2::PartialMatch(content, kIdentity)) identities.push_back(name);
+    }
     if (now != nullptr && !is_blank(now->value()) && is_blank(content)) {
       emptied.push_back(now->key());
     }
@@ -85,6 +91,10 @@ void PlanFiles(const std::string& folder, Files files, const std::string& prefix
               lease == 0 ? "" : absl::StrCat("it keeps lease ", absl::Hex(lease)));
   }
   if (!emptied.empty()) plan->Warn("this empties " + Examples(emptied));
+  if (!identities.empty()) {
+    plan->Warn("this uploads " + Examples(identities, "identity file") +
+               ", so each reader could open the secrets");
+  }
   if (const auto ignored = IgnoredByGit(folder, std::move(written)); !ignored.empty()) {
     plan->Warn("this uploads " + Examples(ignored, "file") +
                " that git ignores. --exclude or a file .datumignore leaves them out");

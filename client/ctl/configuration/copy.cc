@@ -3,19 +3,41 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/sealed.h"
 #include "base/status.h"
 #include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
 #include "client/ctl/configuration/plan.h"
 #include "client/ctl/files/folder.h"
 #include "client/ctl/files/patterns.h"
+#include "client/ctl/secrets/recipients.h"
 #include "client/ctl/text.h"
 
 namespace client {
 namespace {
+
+absl::Status WarnOfOtherRecipients(const Client& client, const std::string& from, Plan* plan) {
+  const auto source_of = [&](const std::string& key) {
+    return from + key.substr(plan->prefix().size());
+  };
+  std::vector<std::string> targets;
+  std::vector<std::string> both;
+  for (const datum::config::Edit& edit : plan->edits()) {
+    if (!age::IsSealed(edit.value())) continue;
+    targets.push_back(edit.key());
+    both.insert(both.end(), {edit.key(), source_of(edit.key())});
+  }
+  ASSIGN_OR_RETURN(RecipientsByKey recipients, AskRecipients(client, both));
+  std::erase_if(targets, [&](auto& key) { return recipients[key] == recipients[source_of(key)]; });
+  if (targets.empty()) return absl::OkStatus();
+  plan->Warn("this copies " + Examples(targets, "secret") +
+             " to keys with other recipients. --exclude leaves secrets out");
+  return absl::OkStatus();
+}
 
 Exit RunCopy(Command* command) {
   const PrefixArguments& wanted = command->arguments.keys;
@@ -52,6 +74,7 @@ Exit RunCopy(Command* command) {
     }
   }
   plan.WarnOfDeletions();
+  RETURN_IF_ERROR(WarnOfOtherRecipients(client, from, &plan));
   if (present.datums.empty()) {
     for (std::string& slip : IfMistyped(client, to)) plan.Warn(std::move(slip));
   }

@@ -16,6 +16,7 @@
 #include "client/ctl/configuration/past.h"
 #include "client/ctl/configuration/unified_diff.h"
 #include "client/ctl/files/folder.h"
+#include "client/ctl/secrets/recipients.h"
 #include "client/ctl/text.h"
 
 namespace client {
@@ -46,21 +47,33 @@ std::optional<std::string_view> ValueOf(const KeysAtMoment& keys, const std::str
   return datum == nullptr ? std::nullopt : std::optional<std::string_view>(datum->value());
 }
 
-// Prints keys without their first `hidden_bytes`. Returns true if there is a difference.
-bool Print(const KeysAtMoment& before, const KeysAtMoment& after, size_t hidden_bytes,
-           bool is_json) {
+std::vector<std::string> ChangedKeys(const KeysAtMoment& before, const KeysAtMoment& after) {
   std::set<std::string> keys;
   for (const KeysAtMoment* side : {&before, &after}) {
-    for (const auto& [key, datum] : side->datums) keys.insert(key);
+    for (const auto& [key, datum] : side->datums) {
+      if (ValueOf(before, key) != ValueOf(after, key) && !before.unknown_keys.contains(key) &&
+          !after.unknown_keys.contains(key))
+        keys.insert(key);
+    }
   }
+  return {keys.begin(), keys.end()};
+}
+
+// Prints keys without their first `hidden_bytes`. Returns true if there is a difference.
+absl::StatusOr<bool> Print(const Command& command, const KeysAtMoment& before,
+                           const KeysAtMoment& after, size_t hidden_bytes) {
+  const bool is_json = command.arguments.format == OutputFormat::kJson;
+  const std::vector<std::string> keys = ChangedKeys(before, after);
+  // A plain file may stand where a secret belongs. A standby does not answer this.
+  const absl::StatusOr<RecipientsByKey> asked = AskRecipients(*command.client, keys);
+  if (!IsReadOnlyRefusal(asked.status())) RETURN_IF_ERROR(asked.status());
+  const RecipientsByKey secrets = asked.value_or(RecipientsByKey());
+  const DiffShows usual = command.arguments.keys.masks ? DiffShows::kNames : DiffShows::kAll;
   std::vector<std::string> changes;
   for (const std::string& key : keys) {
     const auto [old_value, new_value] = std::pair(ValueOf(before, key), ValueOf(after, key));
-    if (old_value == new_value || before.unknown_keys.contains(key) ||
-        after.unknown_keys.contains(key)) {
-      continue;
-    }
-    const std::string diff = UnifiedDiff(key.substr(hidden_bytes), old_value, new_value);
+    const std::string diff = UnifiedDiff(key.substr(hidden_bytes), old_value, new_value,
+                                         secrets.contains(key) ? DiffShows::kNothing : usual);
     const char* const action = !old_value ? "create" : !new_value ? "delete" : "update";
     if (!is_json) std::cout << (OutputIsTerminal() ? ForTerminal(diff) : diff);
     changes.push_back(!is_json
@@ -106,8 +119,8 @@ Exit RunDiff(Command* command) {
   if (before.datums.empty()) {
     RETURN_IF_ERROR(CheckPrefixIsMeant(*command, prefix, has_folder));
   }
-  const bool differs = Print(before, after, has_folder ? prefix.size() : 0,
-                             command->arguments.format == OutputFormat::kJson);
+  ASSIGN_OR_RETURN(const bool differs,
+                   Print(*command, before, after, has_folder ? prefix.size() : 0));
   absl::Status complete = before.CheckComplete();
   complete.Update(after.CheckComplete());
   RETURN_IF_ERROR(complete);
@@ -127,6 +140,7 @@ void AddDiff(CLI::App* parent, Arguments* arguments) {
   AddWhen(app, "--to", &keys->to, "the new side (default: the folder, or now)");
   AddPatterns(app, "--exclude", &keys->excluded, "leave these files and their keys out");
   app->add_flag("--exit-code", keys->exit_code, "exit with 3 if there is a difference");
+  AddMask(app, keys);
   AddExamples(app, {"diff /shop/ --from '1h ago'", "diff ./config --prefix /shop/"});
 }
 

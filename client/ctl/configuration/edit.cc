@@ -19,6 +19,7 @@
 #include "client/ctl/configuration/planned_write.h"
 #include "client/ctl/files/folder.h"
 #include "client/ctl/files/syntax.h"
+#include "client/ctl/secrets/recipients.h"
 #include "client/request.h"
 
 namespace client {
@@ -92,6 +93,10 @@ int RunEdit(Command* command, const std::string& key) {
   const auto present = ReadTargets(*command->client, RangeOf(key));
   if (!present.ok()) return Fail(present.status(), kFailed);
   const auto old = present->datums.empty() ? datum::config::Change() : present->datums.at(key);
+  if (AskRecipients(*command->client, {key}).value_or(RecipientsByKey()).contains(key)) {
+    return Fail(absl::FailedPreconditionError("this key is a secret. `datumctl seal` replaces it"),
+                kFailed);
+  }
   // Only this user can enter the folder, because the value may be a secret.
   std::error_code error;
   std::string folder = std::filesystem::temp_directory_path(error) / "datumctl-XXXXXX";

@@ -5,11 +5,13 @@
 #include <iostream>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "client/ctl/applications/stages.h"
+#include "client/ctl/configuration/rivals.h"
 #include "client/ctl/connection/busy.h"
 #include "client/ctl/json.h"
 #include "client/ctl/review/policies.h"
@@ -113,20 +115,6 @@ void Plan::WarnOfDeletions() {
   if (!keys.empty()) Warn("this deletes " + Examples(keys) + " that a program holds by a lease");
 }
 
-// Warns if a running rollout will change a key that this plan leaves as it is. Otherwise the revert
-// of a git commit that is still being rolled out would silently do nothing.
-void Plan::WarnOfRollouts(const Client& client) {
-  std::vector<std::string> all = Keys(kAll);
-  std::ranges::sort(all);
-  const auto stays = [&](const std::string& key) {
-    return !lines_.contains(key) &&
-           (std::ranges::binary_search(all, key) || (owns_prefix() && key.starts_with(prefix())));
-  };
-  if (const auto found = FindRollout(client, prefix(), stays))
-    Warn(absl::StrCat("a rollout will change ", GoQuoted(found->second),
-                      " afterwards, unless you run `datumctl rollout abort ", found->first, "`"));
-}
-
 // The server checks this too, but a dry run must refuse what a real one would.
 absl::Status Plan::CheckLimits(bool proposes) const {
   constexpr size_t kProposedBytesMax = datum::policy::ProposeRequest::PLAN_BYTES_MAX;
@@ -169,9 +157,25 @@ std::string Plan::Json(int64_t revision) const {
 absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   const PrefixArguments& wanted = command.arguments.keys;
   if (!wanted.makes_proposal()) {
-    ASSIGN_OR_RETURN(const auto response, Send(*command.client, request_));
-    return response.header().revision();
+    auto response = Send(*command.client, request_);
+    // The look for rivals may have used up a limit of requests.
+    if (IsOverRequestLimit(response.status())) {
+      absl::SleepFor(absl::Seconds(1));
+      response = Send(*command.client, request_);
+    }
+    RETURN_IF_ERROR(response.status());
+    return response->header().revision();
   }
+  if (proposal_.id() == 0) RETURN_IF_ERROR(Propose(command));
+  if (proposal_.undoes() != 0)
+    std::cerr << "This takes rollout " << proposal_.undoes() << " back, so it needs no bake time\n";
+  if (wanted.propose) return 0;
+  ASSIGN_OR_RETURN(proposal_, FollowProposal(command, proposal_));
+  return proposal_.revision();
+}
+
+absl::Status Plan::Propose(const Command& command) {
+  const PrefixArguments& wanted = command.arguments.keys;
   datum::policy::ProposeRequest request;
   // A review takes time, in which the other keys of the folder may change.
   ApplyRequest& plan = *request.mutable_plan() = request_;
@@ -186,18 +190,17 @@ absl::StatusOr<int64_t> Plan::Submit(const Command& command) {
   start.set_needs_review(wanted.propose);
   if (wanted.rolls_out() || wanted.waits())
     RETURN_IF_ERROR(CheckServerHasRollouts(*command.client));
-  const auto begin = [&] { return command.client->RolloutStart(start); };
-  const auto response = wanted.rolls_out() ? WhileBusy(absl::Seconds(1), begin)
-                                           : command.client->Propose(start.proposal());
+  const auto response = WhileBusy(absl::Seconds(1), [&] {
+    return wanted.rolls_out() ? command.client->RolloutStart(start)
+                              : command.client->Propose(start.proposal());
+  });
   if (!wanted.propose && IsInDoubt(response.status()))
     return absl::UnavailableError(
         absl::StrCat(response.status().message(),
                      ". The rollout may have begun; see `datumctl rollout list --all`"));
   RETURN_IF_ERROR(response.status());
   proposal_ = response->proposal();
-  if (wanted.propose) return 0;
-  ASSIGN_OR_RETURN(proposal_, FollowProposal(command, proposal_));
-  return proposal_.revision();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& message, Asks asks) {
@@ -209,11 +212,13 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   if (wanted.waits() && (wanted.makes_proposal() ||
                          wanted.wait_timeout <= absl::Milliseconds(store::kRolloutTimeMaxMs)))
     *request_.mutable_wait() = WaitOf(wanted);
+  if (request_.has_wait() && !wanted.makes_proposal())
+    request_.mutable_wait()->set_expected(expected_);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   const bool writes = writes_ > 0 && !wanted.dry_run;
+  ASSIGN_OR_RETURN(const Rivals rivals, FindRivals(command, *this));
+  surprises_.insert(surprises_.end(), rivals.surprises.begin(), rivals.surprises.end());
   if (!writes) asks = Asks::kNever;
-  // A plain write skips this warning, whose requests could use up the user's rate limit.
-  if (writes_ == 0 || wanted.rolls_out()) WarnOfRollouts(*command.client);
   if (!is_json || WillAsk(command.arguments, surprises_, asks)) {
     std::ostream& out = is_json ? std::cerr : std::cout;
     for (const auto& [key, line] : lines_) {
@@ -222,11 +227,25 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
     }
     out << Summary() << std::endl;
   }
-  if (writes_ > 0 && (!writes || WillAsk(command.arguments, surprises_, asks))) {
-    RETURN_IF_ERROR(AskPolicies(command, request_));
+  absl::Status allowed;
+  if (writes_ > 0 &&
+      (!writes || !rivals.older.empty() || WillAsk(command.arguments, surprises_, asks)))
+    allowed = AskPolicies(command, request_);
+  if (allowed.ok())
+    allowed = Confirm(command.arguments, surprises_, asks,
+                      wanted.propose ? "Propose this?" : "Write this?");
+  for (const auto& older : rivals.older) {
+    // A change that is refused replaces nothing. A revert writes nothing, so no warning stops it.
+    if (allowed.ok() || writes_ == 0) {
+      RETURN_IF_ERROR(Replace(command, older));
+    } else if (older.rollout().has_begun()) {
+      std::cerr << "The older change goes on. To end it: datumctl rollout abort " << older.id()
+                << "\n";
+    }
   }
-  RETURN_IF_ERROR(Confirm(command.arguments, surprises_, asks,
-                          wanted.propose ? "Propose this?" : "Write this?"));
+  RETURN_IF_ERROR(allowed);
+  has_replaced_ = !rivals.older.empty();
+  if (writes) proposal_ = rivals.same;
   const absl::StatusOr<int64_t> submitted = writes ? Submit(command) : 0;
   // A refusal names only the first bad value, and not the right that a bypass lacks.
   if (absl::IsInvalidArgument(submitted.status()) ||
@@ -241,8 +260,9 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   } else if (proposal_.id() != 0 && revision == 0) {
     std::cout << "Proposal " << proposal_.id() << " is open, with " << proposal_.approvers_size()
               << " of " << proposal_.approvals_needed() << " approvals\n";
-    std::cerr << "Another user approves it in the console, or with: datumctl proposal approve "
-              << proposal_.id() << "\n";
+    if (!proposal_.rollout().has_begun())
+      std::cerr << "Another user approves it in the console, or with: datumctl proposal approve "
+                << proposal_.id() << "\n";
   } else {
     std::cout << (writes ? absl::StrCat("Written as revision ", revision) : "Nothing was written")
               << "\n";
@@ -250,7 +270,8 @@ absl::StatusOr<int64_t> Plan::Run(const Command& command, const std::string& mes
   if (revision != 0) {
     const std::string scope = prefix().empty() ? CommonFolder(Keys(kChanged)) : prefix();
     std::vector<std::string> flags = {"--undo", absl::StrCat(revision)};
-    if (!wanted.bypass_reason.empty() || wanted.rolls_out())
+    if (!wanted.bypass_reason.empty() || wanted.undo > 0 ||
+        (wanted.rolls_out() && !proposal_.rollout().has_quick_undo()))
       AddFlagsOfPolicies(command, request_, &flags);
     PrintUndo(command.arguments, "rollback", scope, flags);
   }

@@ -48,11 +48,17 @@ class Plan {
   // Skipped keys are not among them.
   std::vector<std::string> Keys(Which which) const;
   const auto& edits() const { return request_.edits(); }
+  const datum::config::ApplyRequest& request() const { return request_; }
   const std::string& prefix() const { return request_.prefix(); }
   bool owns_prefix() const { return request_.unchanged_since() != 0; }
   const KeysAtMoment& present() const { return present_; }
   // What Run has proposed. Otherwise its id is 0.
   const datum::policy::Proposal& proposal() const { return proposal_; }
+  // True if Run has withdrawn an older proposal.
+  bool has_replaced() const { return has_replaced_; }
+
+  // The cluster's wait then counts missing applications as gone.
+  void ExpectApplications(int count) { expected_ = count; }
 
   void Warn(std::string surprise) { surprises_.push_back(std::move(surprise)); }
   // Warns if the plan so far deletes most of the present keys, or one with a lease.
@@ -72,10 +78,10 @@ class Plan {
     std::string note;
   };
 
-  void WarnOfRollouts(const Client& client);
   absl::Status CheckLimits(bool proposes) const;
-  // Returns the new revision. A proposal sets `proposal_`.
+  // Returns the new revision. Sets `proposal_`, unless that is set or the write is direct.
   absl::StatusOr<int64_t> Submit(const Command& command);
+  absl::Status Propose(const Command& command);
   std::string Summary() const;
   // `revision` is 0 if nothing was written.
   std::string Json(int64_t revision) const;
@@ -86,10 +92,12 @@ class Plan {
   std::map<std::string, Line> lines_;
   std::function<bool(const std::string& name)> is_excluded_;
   bool spares_leases_ = false;
+  bool has_replaced_ = false;
   Surprises surprises_;
   datum::policy::Proposal proposal_;
   int writes_ = 0;
   int unchanged_ = 0;
+  int expected_ = 0;
 };
 
 datum::config::Wait WaitOf(const PrefixArguments& wanted);

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/sealed.h"
 #include "base/status.h"
 #include "client/ctl/applications/waiting.h"
 #include "client/ctl/commands.h"
@@ -135,9 +136,15 @@ Exit RunRollback(Command* command) {
   KeysAtMoment present{planned.planned_at()};
   Plan plan(prefix, &present, /*owns_prefix=*/!undoes);
   std::vector<std::string> later;
+  std::vector<std::string> secrets;
   for (const RollbackStep& step : planned.steps()) {
     AddStep(step, &present, &plan);
     if (step.changed_again()) later.push_back(step.edit().key());
+    if (age::IsSealed(step.edit().value())) secrets.push_back(step.edit().key());
+  }
+  if (!secrets.empty()) {
+    plan.Warn("this brings back " + Examples(secrets, "old secret") +
+              ". A password may no longer work, or be sealed for a former identity");
   }
   if (!later.empty()) plan.Warn("this also takes back later changes of " + Examples(later));
   if (!undoes) {

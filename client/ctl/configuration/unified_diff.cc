@@ -7,7 +7,9 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/sealed.h"
 #include "base/utf8.h"
+#include "client/ctl/configuration/masked_lines.h"
 #include "client/ctl/text.h"
 #include "dtl/dtl.hpp"
 
@@ -111,14 +113,32 @@ bool IsText(std::string_view value) {
 }  // namespace
 
 std::string UnifiedDiff(std::string_view name, std::optional<std::string_view> before,
-                        std::optional<std::string_view> after) {
+                        std::optional<std::string_view> after, DiffShows shows) {
   const std::string old_path = PathOf('a', name, before.has_value());
   const std::string new_path = PathOf('b', name, after.has_value());
+  if (shows == DiffShows::kNothing || age::IsSealed(before.value_or("")) ||
+      age::IsSealed(after.value_or(""))) {
+    return absl::StrCat("Secrets ", old_path, " and ", new_path, " differ\n");
+  }
   if (!IsText(before.value_or("")) || !IsText(after.value_or(""))) {
     return absl::StrCat("Binary files ", old_path, " and ", new_path, " differ\n");
   }
-  return absl::StrCat("--- ", old_path, "\n+++ ", new_path, "\n",
-                      Hunks(RowsOf(LinesOf(before.value_or("")), LinesOf(after.value_or("")))));
+  const Lines old_lines = LinesOf(before.value_or(""));
+  const Lines new_lines = LinesOf(after.value_or(""));
+  std::vector<Row> rows = RowsOf(old_lines, new_lines);
+  const auto hunks = [&] {
+    return absl::StrCat("--- ", old_path, "\n+++ ", new_path, "\n", Hunks(rows));
+  };
+  if (shows == DiffShows::kAll) return hunks();
+  const std::vector<std::string> old_masked = MaskedLines(name, old_lines);
+  const std::vector<std::string> new_masked = MaskedLines(name, new_lines);
+  auto old_line = old_masked.begin();
+  auto new_line = new_masked.begin();
+  for (Row& row : rows) {
+    if (row.sign != '+') row.line = *old_line++;
+    if (row.sign != '-') row.line = *new_line++;
+  }
+  return hunks();
 }
 
 std::string ForTerminal(const std::string& diff) {

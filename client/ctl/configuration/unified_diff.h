@@ -12,9 +12,12 @@
 
 namespace client {
 
-// A side without a value is one on which the key does not exist. Requires: the sides differ.
+enum class DiffShows { kAll, kNames, kNothing };
+
+// A side without a value is one on which the key does not exist. If a side is sealed, the result
+// shows nothing of either. Requires: the sides differ.
 std::string UnifiedDiff(std::string_view name, std::optional<std::string_view> before,
-                        std::optional<std::string_view> after);
+                        std::optional<std::string_view> after, DiffShows shows = DiffShows::kAll);
 
 // Values must not act on the terminal. Line ends and tabs stay.
 std::string ForTerminal(const std::string& diff);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/age/sealed.h"
 #include "base/values/check.h"
 #include "base/values/yaml_events.h"
 #include "nlohmann/json.hpp"
@@ -103,6 +104,7 @@ std::optional<values::Mistake> FindUnreadableYaml(const std::string& content) {
 }  // namespace
 
 SyntaxVerdict CheckSyntax(const std::string& path, const std::string& content) {
+  if (age::IsSealed(content)) return {};
   const values::Language language = values::LanguageOfName(path);
   std::optional<values::Mistake> mistake = values::CheckValue(content, language, nullptr);
   if (!mistake.has_value()) return {};

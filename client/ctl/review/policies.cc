@@ -15,6 +15,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/age/keys.h"
 #include "base/status.h"
 #include "base/values/bundle.h"
 #include "base/values/schema.h"
@@ -26,6 +27,7 @@
 #include "client/ctl/table.h"
 #include "client/ctl/text.h"
 #include "common/violation_text.h"
+#include "store/format/state_format.h"
 #include "store/policy/stages.h"
 
 namespace client {
@@ -38,6 +40,7 @@ struct PolicyArguments {
   datum::policy::Policy policy;
   datum::policy::Strategy strategy;
   std::string schema_file;
+  std::string recipients_file;
   std::vector<std::string> references;
   bool dry_run = false;
 };
@@ -66,6 +69,8 @@ void PrintPolicies(const datum::policy::ListResponse& list, OutputFormat format)
       checks += " as " + absl::AsciiStrToLower(Policy::Language_Name(policy.language()));
     }
     if (policy.spring()) checks += " for Spring";
+    if (!policy.recipients().empty())
+      checks = absl::StrCat("sealed for ", policy.recipients_size());
     std::string review = absl::StrCat(policy.approvals());
     if (!policy.approver_roles().empty())
       review += " by " + absl::StrJoin(policy.approver_roles(), " or ");
@@ -107,6 +112,20 @@ absl::Status NoteUnknownRoles(const Client& client, const Policy& policy, Surpri
   return absl::OkStatus();
 }
 
+absl::Status AddRecipients(const Client& client, const std::string& path, Policy* policy) {
+  ASSIGN_OR_RETURN(const auto recipients, age::ReadRecipients(path));
+  if (recipients.empty()) return absl::OkStatus();
+  std::set<std::string> texts;
+  for (const age::Recipient& recipient : recipients) texts.insert(age::TextOf(recipient));
+  policy->mutable_recipients()->Assign(texts.begin(), texts.end());
+  // An older member would drop the recipients without a word.
+  ASSIGN_OR_RETURN(const auto cluster, client.ClusterStatus());
+  if (cluster.format() >= store::kFormatOfSecrets) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "recipients need format ", store::kFormatOfSecrets, ", and the cluster has format ",
+      cluster.format(), ". Upgrade all members, then run `datumctl cluster upgrade`"));
+}
+
 // `wanted` replaces the whole policy, which somebody who adds one flag does not expect.
 Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& wanted) {
   std::vector<std::string> lost;
@@ -117,6 +136,8 @@ Surprises LossesOfPolicy(const datum::policy::ListResponse& list, const Policy& 
     if (wanted.language() == Policy::BY_NAME && old.language() != Policy::BY_NAME)
       lost.emplace_back("--language");
     if (!wanted.spring() && old.spring()) lost.emplace_back("--spring");
+    if (wanted.recipients().empty() && !old.recipients().empty())
+      lost.emplace_back("its recipients");
     if (wanted.proposer_roles().empty() && !old.proposer_roles().empty())
       lost.emplace_back("--proposers");
     if (wanted.approver_roles().empty() && !old.approver_roles().empty())
@@ -160,11 +181,17 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   if (!wanted.schema_file.empty()) {
     ASSIGN_OR_RETURN(*policy.mutable_schema(), ReadSchema(wanted, command.arguments.strict));
   }
+  RETURN_IF_ERROR(AddRecipients(client, wanted.recipients_file, &policy));
   for (const Policy& old : list.policies()) {
     if (old.prefix() == policy.prefix() && old.match() == policy.match())
       policy.set_edition(old.edition());
   }
+  request.set_drops_recipients(true);
   Surprises surprises = LossesOfPolicy(list, policy);
+  if (policy.recipients_size() == 1) {
+    surprises.emplace_back(
+        "if its one identity is lost, so are the secrets. Add the public key of a spare identity");
+  }
   for (std::string& slip : IfMistyped(client, policy.prefix()))
     surprises.push_back(std::move(slip));
   // An older server would drop these fields without a word.
@@ -173,7 +200,8 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
     return absl::UnimplementedError("this server knows no --spring, --proposers or --approvers");
   RETURN_IF_ERROR(NoteUnknownRoles(client, policy, &surprises));
   const bool refuses_most = policy.approvals() > 0 || policy.has_rollout() ||
-                            !policy.schema().empty() || policy.language() != Policy::BY_NAME;
+                            !policy.schema().empty() || policy.language() != Policy::BY_NAME ||
+                            !policy.recipients().empty();
   if (refuses_most && policy.match().empty() &&
       std::string_view("/nacos/").starts_with(policy.prefix())) {
     surprises.emplace_back(
@@ -199,6 +227,11 @@ absl::Status SetPolicy(const Command& command, const PolicyArguments& wanted,
   } else {
     std::cout << LinesOfViolations(found.violations()) << "Keys that it covers: " << found.covered()
               << ", that break it: " << found.violations_size() << "\n";
+  }
+  const auto is_plain = [](const auto& one) { return one.reason().starts_with("is not sealed"); };
+  if (std::ranges::any_of(found.violations(), is_plain)) {
+    std::cerr << "The history and the backups keep plain values. Change these secrets, seal the "
+                 "new ones, and then run `datumctl retention purge KEY`\n";
   }
   if (found.unchecked() > 0) {
     std::cerr << "Keys that are not checked, because their names tell no language: "
@@ -289,6 +322,10 @@ void AddPolicySet(CLI::App* app, PolicyArguments* wanted) {
   };
   add_roles("--proposers", policy->mutable_proposer_roles(), "who may propose (default: writers)");
   add_roles("--approvers", policy->mutable_approver_roles(), "who may approve (default: writers)");
+  app->add_option("--recipients-file", wanted->recipients_file,
+                  "refuse values that are not sealed for the public keys of age in this file")
+      ->type_name("FILE")
+      ->check(CheckNotBlank);
   AddStages(app, &wanted->strategy, "each change must begin with these stages");
   app->add_flag("--dry-run", wanted->dry_run, "only list the keys that break it");
   AddNote(app,
@@ -315,7 +352,8 @@ void AddFlagsOfPolicies(const Command& command, const datum::config::ApplyReques
 absl::Status AskPolicies(const Command& command, const datum::config::ApplyRequest& plan) {
   datum::policy::CheckRequest request;
   *request.mutable_plan() = plan;
-  const auto answer = command.client->PolicyCheck(request);
+  const auto answer =
+      WhileBusy(absl::Seconds(1), [&] { return command.client->PolicyCheck(request); });
   if (absl::IsUnimplemented(answer.status())) return absl::OkStatus();
   RETURN_IF_ERROR(answer.status());
   if (!answer->violations().empty()) {

@@ -83,7 +83,7 @@ absl::Status ListProposals(const Command& command, const ProposalArguments& want
   return absl::OkStatus();
 }
 
-std::string DiffOfChange(const datum::policy::ProposedChange& change, bool is_open) {
+std::string DiffOfChange(const datum::policy::ProposedChange& change, bool is_open, bool masks) {
   const datum::config::Edit& edit = change.edit();
   std::optional<std::string_view> before;
   std::optional<std::string_view> after;
@@ -96,14 +96,14 @@ std::string DiffOfChange(const datum::policy::ProposedChange& change, bool is_op
   if (is_open && before && change.lacks_present_value()) text += " (its present value is left out)";
   text += "\n";
   if (!is_open || before == after) return text;
-  const std::string diff =
-      UnifiedDiff(edit.key().substr(edit.key().starts_with('/') ? 1 : 0), before, after);
+  const std::string diff = UnifiedDiff(edit.key().substr(edit.key().starts_with('/') ? 1 : 0),
+                                       before, after, masks ? DiffShows::kNames : DiffShows::kAll);
   // An approver must see what is written. Control characters could hide a line, also in a pager.
-  if (after && diff.starts_with("Binary")) return text + "+" + GoQuoted(*after) + "\n";
+  if (after && !masks && diff.starts_with("Binary")) return text + "+" + GoQuoted(*after) + "\n";
   return text + ForTerminal(diff);
 }
 
-void PrintProposal(const ShowResponse& shown, std::ostream* out) {
+void PrintProposal(const ShowResponse& shown, bool masks, std::ostream* out) {
   const Proposal& proposal = shown.proposal();
   const bool is_open = proposal.state() == Proposal::OPEN;
   const auto print = [out](const char* name, const std::string& text) {
@@ -123,7 +123,7 @@ void PrintProposal(const ShowResponse& shown, std::ostream* out) {
   print("Digest", proposal.digest());
   print("It cannot be written any more", shown.conflict());
   *out << "\n";
-  for (const auto& change : shown.changes()) *out << DiffOfChange(change, is_open);
+  for (const auto& change : shown.changes()) *out << DiffOfChange(change, is_open, masks);
   out->flush();
 }
 
@@ -146,7 +146,7 @@ absl::StatusOr<ProposalResponse> ApproveProposal(const Command& command,
     ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command, wanted));
     request.set_digest(shown.proposal().digest());
     if (shown.proposal().may_reject() && WillAsk(command.arguments, {}, Asks::kAlways)) {
-      PrintProposal(shown, &std::cerr);
+      PrintProposal(shown, /*masks=*/false, &std::cerr);
       RETURN_IF_ERROR(Confirm(command.arguments, {}, Asks::kAlways, "Approve this?"));
     }
   }
@@ -168,9 +168,15 @@ absl::Status RunProposalVerb(const Command& command, const ProposalArguments& wa
   if (verb == ProposalJob::kList) return ListProposals(command, wanted);
   const bool is_json = command.arguments.format == OutputFormat::kJson;
   if (verb == ProposalJob::kShow) {
-    ASSIGN_OR_RETURN(const ShowResponse shown, ReadProposal(command, wanted));
+    ASSIGN_OR_RETURN(ShowResponse shown, ReadProposal(command, wanted));
+    const bool masks = command.arguments.keys.masks;
+    if (!is_json) PrintProposal(shown, masks, &std::cout);
+    for (auto& change : *shown.mutable_changes()) {
+      if (!masks) break;
+      change.clear_present_value();
+      change.mutable_edit()->clear_value();
+    }
     if (is_json) std::cout << GoJson(shown) << "\n";
-    if (!is_json) PrintProposal(shown, &std::cout);
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const ProposalResponse response, ChangeProposal(command, wanted, verb));
@@ -204,6 +210,7 @@ void AddProposal(CLI::App* parent, Arguments* arguments) {
   CLI::App* const show =
       AddVerb(group, "show", "Prints a proposal with its diff",
               {With(RunProposal, wanted, ProposalJob::kShow), kSimpleOrJson}, arguments);
+  AddMask(show, &arguments->keys);
   CLI::App* const approve = AddVerb(
       group, "approve", "Approves a proposal. The last approval writes it",
       {With(RunProposal, wanted, ProposalJob::kApprove), kSimpleOrJson | kCautious}, arguments);

@@ -92,7 +92,7 @@ func (x ReportRequest_Limit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReportRequest_Limit.Descriptor instead.
 func (ReportRequest_Limit) EnumDescriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{0, 0}
+	return file_proto_applications_proto_rawDescGZIP(), []int{1, 0}
 }
 
 type MemberApplications_Outcome int32
@@ -141,7 +141,69 @@ func (x MemberApplications_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberApplications_Outcome.Descriptor instead.
 func (MemberApplications_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{5, 0}
+	return file_proto_applications_proto_rawDescGZIP(), []int{6, 0}
+}
+
+// How well an application works.
+type Health struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Requests       int64                  `protobuf:"varint,1,opt,name=requests,proto3" json:"requests,omitempty"`
+	FailedRequests int64                  `protobuf:"varint,2,opt,name=failed_requests,json=failedRequests,proto3" json:"failed_requests,omitempty"`
+	// The names of its health checks that fail, with ", " between them. Up to 256 bytes.
+	Failing       string `protobuf:"bytes,3,opt,name=failing,proto3" json:"failing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_proto_applications_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_applications_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_proto_applications_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *Health) GetRequests() int64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *Health) GetFailedRequests() int64 {
+	if x != nil {
+		return x.FailedRequests
+	}
+	return 0
+}
+
+func (x *Health) GetFailing() string {
+	if x != nil {
+		return x.Failing
+	}
+	return ""
 }
 
 type ReportRequest struct {
@@ -174,14 +236,22 @@ type ReportRequest struct {
 	// Why it has refused the trial, or was unhealthy. It stays until a Trial of another rollout.
 	TrialFailure string `protobuf:"bytes,13,opt,name=trial_failure,json=trialFailure,proto3" json:"trial_failure,omitempty"`
 	// Its last report before an orderly stop.
-	Stops         bool `protobuf:"varint,14,opt,name=stops,proto3" json:"stops,omitempty"`
+	Stops bool `protobuf:"varint,14,opt,name=stops,proto3" json:"stops,omitempty"`
+	// It has not used its keys yet, and waits for the first response, which may have a trial. After
+	// such a trial, this stays set until the first good health check.
+	Starts bool `protobuf:"varint,16,opt,name=starts,proto3" json:"starts,omitempty"`
+	// Its recent requests outside of trials. `failing` has the checks that failed before its last
+	// trial, and have not passed since.
+	Before *Health `protobuf:"bytes,17,opt,name=before,proto3" json:"before,omitempty"`
+	// Its requests since the trial has come. An application that can set `starts` always sends this.
+	During        *Health `protobuf:"bytes,18,opt,name=during,proto3" json:"during,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_proto_applications_proto_msgTypes[0]
+	mi := &file_proto_applications_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -193,7 +263,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[0]
+	mi := &file_proto_applications_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -206,7 +276,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{0}
+	return file_proto_applications_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *ReportRequest) GetId() uint64 {
@@ -314,6 +384,27 @@ func (x *ReportRequest) GetStops() bool {
 	return false
 }
 
+func (x *ReportRequest) GetStarts() bool {
+	if x != nil {
+		return x.Starts
+	}
+	return false
+}
+
+func (x *ReportRequest) GetBefore() *Health {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *ReportRequest) GetDuring() *Health {
+	if x != nil {
+		return x.During
+	}
+	return nil
+}
+
 // Changes that an application lays over the stored keys, and never saves. Each replaces the last.
 type Trial struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -323,14 +414,16 @@ type Trial struct {
 	// A write of one of the keys after this revision ends the trial too.
 	BasedOn int64 `protobuf:"varint,3,opt,name=based_on,json=basedOn,proto3" json:"based_on,omitempty"`
 	// The last trial was written as this revision. The application keeps it until that has arrived.
-	WrittenAs     int64 `protobuf:"varint,4,opt,name=written_as,json=writtenAs,proto3" json:"written_as,omitempty"`
+	WrittenAs int64 `protobuf:"varint,4,opt,name=written_as,json=writtenAs,proto3" json:"written_as,omitempty"`
+	// That of the canary which it replaces, if it starts or if a check of that canary was failing.
+	Before        *Health `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Trial) Reset() {
 	*x = Trial{}
-	mi := &file_proto_applications_proto_msgTypes[1]
+	mi := &file_proto_applications_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -342,7 +435,7 @@ func (x *Trial) String() string {
 func (*Trial) ProtoMessage() {}
 
 func (x *Trial) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[1]
+	mi := &file_proto_applications_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -355,7 +448,7 @@ func (x *Trial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial.ProtoReflect.Descriptor instead.
 func (*Trial) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{1}
+	return file_proto_applications_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Trial) GetRollout() int64 {
@@ -386,6 +479,13 @@ func (x *Trial) GetWrittenAs() int64 {
 	return 0
 }
 
+func (x *Trial) GetBefore() *Health {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
 type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Trial         *Trial                 `protobuf:"bytes,1,opt,name=trial,proto3" json:"trial,omitempty"`
@@ -395,7 +495,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_proto_applications_proto_msgTypes[2]
+	mi := &file_proto_applications_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -407,7 +507,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[2]
+	mi := &file_proto_applications_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -420,7 +520,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{2}
+	return file_proto_applications_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReportResponse) GetTrial() *Trial {
@@ -445,14 +545,16 @@ type ListRequest struct {
 	ConnectedAt     int64 `protobuf:"varint,5,opt,name=connected_at,json=connectedAt,proto3" json:"connected_at,omitempty"`
 	WithEndedTrials bool  `protobuf:"varint,6,opt,name=with_ended_trials,json=withEndedTrials,proto3" json:"with_ended_trials,omitempty"`
 	// If it is set, those who have not accepted this revision are checked for `may_lack_delete`.
-	DeletesUntil  int64 `protobuf:"varint,7,opt,name=deletes_until,json=deletesUntil,proto3" json:"deletes_until,omitempty"`
+	DeletesUntil int64 `protobuf:"varint,7,opt,name=deletes_until,json=deletesUntil,proto3" json:"deletes_until,omitempty"`
+	// If it is set, only the applications that follow one of these keys are listed. Up to 256 KiB.
+	Keys          [][]byte `protobuf:"bytes,8,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_proto_applications_proto_msgTypes[3]
+	mi := &file_proto_applications_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -464,7 +566,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[3]
+	mi := &file_proto_applications_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -477,7 +579,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{3}
+	return file_proto_applications_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListRequest) GetKey() []byte {
@@ -529,6 +631,13 @@ func (x *ListRequest) GetDeletesUntil() int64 {
 	return 0
 }
 
+func (x *ListRequest) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 type Application struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Report *ReportRequest         `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
@@ -540,13 +649,17 @@ type Application struct {
 	IsPartial bool `protobuf:"varint,4,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
 	// Its member has seen a delete after its accepted revision, or cannot tell yet.
 	MayLackDelete bool `protobuf:"varint,5,opt,name=may_lack_delete,json=mayLackDelete,proto3" json:"may_lack_delete,omitempty"`
+	// It has judged its keys, and has read none of the request's `keys`.
+	IsBystander bool `protobuf:"varint,6,opt,name=is_bystander,json=isBystander,proto3" json:"is_bystander,omitempty"`
+	// Only between members: the age of its call.
+	ConnectedMs   int64 `protobuf:"varint,7,opt,name=connected_ms,json=connectedMs,proto3" json:"connected_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Application) Reset() {
 	*x = Application{}
-	mi := &file_proto_applications_proto_msgTypes[4]
+	mi := &file_proto_applications_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +671,7 @@ func (x *Application) String() string {
 func (*Application) ProtoMessage() {}
 
 func (x *Application) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[4]
+	mi := &file_proto_applications_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -571,7 +684,7 @@ func (x *Application) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Application.ProtoReflect.Descriptor instead.
 func (*Application) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{4}
+	return file_proto_applications_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Application) GetReport() *ReportRequest {
@@ -609,6 +722,20 @@ func (x *Application) GetMayLackDelete() bool {
 	return false
 }
 
+func (x *Application) GetIsBystander() bool {
+	if x != nil {
+		return x.IsBystander
+	}
+	return false
+}
+
+func (x *Application) GetConnectedMs() int64 {
+	if x != nil {
+		return x.ConnectedMs
+	}
+	return 0
+}
+
 type MemberApplications struct {
 	state   protoimpl.MessageState     `protogen:"open.v1"`
 	Id      uint64                     `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -622,14 +749,16 @@ type MemberApplications struct {
 	// Those of them who need a restart, and have found no room in `applications`.
 	RestartIds []uint64 `protobuf:"fixed64,7,rep,packed,name=restart_ids,json=restartIds,proto3" json:"restart_ids,omitempty"`
 	// The last reports of calls that have ended a short time ago.
-	Departed      []*Application `protobuf:"bytes,8,rep,name=departed,proto3" json:"departed,omitempty"`
+	Departed []*Application `protobuf:"bytes,8,rep,name=departed,proto3" json:"departed,omitempty"`
+	// One for each of `accepted_ids`.
+	Acceptors     []*MemberApplications_Acceptor `protobuf:"bytes,9,rep,name=acceptors,proto3" json:"acceptors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberApplications) Reset() {
 	*x = MemberApplications{}
-	mi := &file_proto_applications_proto_msgTypes[5]
+	mi := &file_proto_applications_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -641,7 +770,7 @@ func (x *MemberApplications) String() string {
 func (*MemberApplications) ProtoMessage() {}
 
 func (x *MemberApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[5]
+	mi := &file_proto_applications_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -654,7 +783,7 @@ func (x *MemberApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberApplications.ProtoReflect.Descriptor instead.
 func (*MemberApplications) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{5}
+	return file_proto_applications_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MemberApplications) GetId() uint64 {
@@ -713,6 +842,13 @@ func (x *MemberApplications) GetDeparted() []*Application {
 	return nil
 }
 
+func (x *MemberApplications) GetAcceptors() []*MemberApplications_Acceptor {
+	if x != nil {
+		return x.Acceptors
+	}
+	return nil
+}
+
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Sorted by name.
@@ -725,7 +861,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_proto_applications_proto_msgTypes[6]
+	mi := &file_proto_applications_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -737,7 +873,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[6]
+	mi := &file_proto_applications_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -750,7 +886,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{6}
+	return file_proto_applications_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListResponse) GetMembers() []*MemberApplications {
@@ -780,7 +916,7 @@ type Trial_Change struct {
 
 func (x *Trial_Change) Reset() {
 	*x = Trial_Change{}
-	mi := &file_proto_applications_proto_msgTypes[7]
+	mi := &file_proto_applications_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -792,7 +928,7 @@ func (x *Trial_Change) String() string {
 func (*Trial_Change) ProtoMessage() {}
 
 func (x *Trial_Change) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_applications_proto_msgTypes[7]
+	mi := &file_proto_applications_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -805,7 +941,7 @@ func (x *Trial_Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trial_Change.ProtoReflect.Descriptor instead.
 func (*Trial_Change) Descriptor() ([]byte, []int) {
-	return file_proto_applications_proto_rawDescGZIP(), []int{1, 0}
+	return file_proto_applications_proto_rawDescGZIP(), []int{2, 0}
 }
 
 func (x *Trial_Change) GetKey() []byte {
@@ -836,11 +972,68 @@ func (x *Trial_Change) GetModRevision() int64 {
 	return 0
 }
 
+type MemberApplications_Acceptor struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A hash of the user. An id belongs to the user who has reported it.
+	Owner         uint64 `protobuf:"fixed64,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	IsBystander   bool   `protobuf:"varint,2,opt,name=is_bystander,json=isBystander,proto3" json:"is_bystander,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberApplications_Acceptor) Reset() {
+	*x = MemberApplications_Acceptor{}
+	mi := &file_proto_applications_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberApplications_Acceptor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberApplications_Acceptor) ProtoMessage() {}
+
+func (x *MemberApplications_Acceptor) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_applications_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberApplications_Acceptor.ProtoReflect.Descriptor instead.
+func (*MemberApplications_Acceptor) Descriptor() ([]byte, []int) {
+	return file_proto_applications_proto_rawDescGZIP(), []int{6, 0}
+}
+
+func (x *MemberApplications_Acceptor) GetOwner() uint64 {
+	if x != nil {
+		return x.Owner
+	}
+	return 0
+}
+
+func (x *MemberApplications_Acceptor) GetIsBystander() bool {
+	if x != nil {
+		return x.IsBystander
+	}
+	return false
+}
+
 var File_proto_applications_proto protoreflect.FileDescriptor
 
 const file_proto_applications_proto_rawDesc = "" +
 	"\n" +
-	"\x18proto/applications.proto\x12\x12datum.applications\"\xe7\x04\n" +
+	"\x18proto/applications.proto\x12\x12datum.applications\"g\n" +
+	"\x06Health\x12\x1a\n" +
+	"\brequests\x18\x01 \x01(\x03R\brequests\x12'\n" +
+	"\x0ffailed_requests\x18\x02 \x01(\x03R\x0efailedRequests\x12\x18\n" +
+	"\afailing\x18\x03 \x01(\tR\afailing\"\xe7\x05\n" +
 	"\rReportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -857,7 +1050,10 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\arollout\x18\v \x01(\x03R\arollout\x12\x19\n" +
 	"\btried_ms\x18\f \x01(\x03R\atriedMs\x12#\n" +
 	"\rtrial_failure\x18\r \x01(\tR\ftrialFailure\x12\x14\n" +
-	"\x05stops\x18\x0e \x01(\bR\x05stops\"\xa8\x01\n" +
+	"\x05stops\x18\x0e \x01(\bR\x05stops\x12\x16\n" +
+	"\x06starts\x18\x10 \x01(\bR\x06starts\x122\n" +
+	"\x06before\x18\x11 \x01(\v2\x1a.datum.applications.HealthR\x06before\x122\n" +
+	"\x06during\x18\x12 \x01(\v2\x1a.datum.applications.HealthR\x06during\"\xa8\x01\n" +
 	"\x05Limit\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x12\n" +
 	"\x0eREPEAT_SECONDS\x10\n" +
@@ -867,20 +1063,21 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\x0eNAME_BYTES_MAX\x10\x80\x02\x12\x16\n" +
 	"\x11REFUSAL_BYTES_MAX\x10\x80\b\x12\x13\n" +
 	"\x0eLIST_BYTES_MAX\x10\x80\x10\x12\x15\n" +
-	"\x10PREFIX_BYTES_MAX\x10\x80 \"\x86\x02\n" +
+	"\x10PREFIX_BYTES_MAX\x10\x80 \"\xba\x02\n" +
 	"\x05Trial\x12\x18\n" +
 	"\arollout\x18\x01 \x01(\x03R\arollout\x12:\n" +
 	"\achanges\x18\x02 \x03(\v2 .datum.applications.Trial.ChangeR\achanges\x12\x19\n" +
 	"\bbased_on\x18\x03 \x01(\x03R\abasedOn\x12\x1d\n" +
 	"\n" +
-	"written_as\x18\x04 \x01(\x03R\twrittenAs\x1am\n" +
+	"written_as\x18\x04 \x01(\x03R\twrittenAs\x122\n" +
+	"\x06before\x18\x05 \x01(\v2\x1a.datum.applications.HealthR\x06before\x1am\n" +
 	"\x06Change\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x12!\n" +
 	"\fmod_revision\x18\x04 \x01(\x03R\vmodRevision\"A\n" +
 	"\x0eReportResponse\x12/\n" +
-	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\xf5\x01\n" +
+	"\x05trial\x18\x01 \x01(\v2\x19.datum.applications.TrialR\x05trial\"\x89\x02\n" +
 	"\vListRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x1a\n" +
@@ -888,14 +1085,17 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\x0fguards_restarts\x18\x04 \x01(\bR\x0eguardsRestarts\x12!\n" +
 	"\fconnected_at\x18\x05 \x01(\x03R\vconnectedAt\x12*\n" +
 	"\x11with_ended_trials\x18\x06 \x01(\bR\x0fwithEndedTrials\x12#\n" +
-	"\rdeletes_until\x18\a \x01(\x03R\fdeletesUntil\"\xbb\x01\n" +
+	"\rdeletes_until\x18\a \x01(\x03R\fdeletesUntil\x12\x12\n" +
+	"\x04keys\x18\b \x03(\fR\x04keys\"\x81\x02\n" +
 	"\vApplication\x129\n" +
 	"\x06report\x18\x01 \x01(\v2!.datum.applications.ReportRequestR\x06report\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +
 	"is_partial\x18\x04 \x01(\bR\tisPartial\x12&\n" +
-	"\x0fmay_lack_delete\x18\x05 \x01(\bR\rmayLackDelete\"\x9a\x03\n" +
+	"\x0fmay_lack_delete\x18\x05 \x01(\bR\rmayLackDelete\x12!\n" +
+	"\fis_bystander\x18\x06 \x01(\bR\visBystander\x12!\n" +
+	"\fconnected_ms\x18\a \x01(\x03R\vconnectedMs\"\xae\x04\n" +
 	"\x12MemberApplications\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12H\n" +
@@ -905,7 +1105,11 @@ const file_proto_applications_proto_rawDesc = "" +
 	"\faccepted_ids\x18\x06 \x03(\x06R\vacceptedIds\x12\x1f\n" +
 	"\vrestart_ids\x18\a \x03(\x06R\n" +
 	"restartIds\x12;\n" +
-	"\bdeparted\x18\b \x03(\v2\x1f.datum.applications.ApplicationR\bdeparted\"5\n" +
+	"\bdeparted\x18\b \x03(\v2\x1f.datum.applications.ApplicationR\bdeparted\x12M\n" +
+	"\tacceptors\x18\t \x03(\v2/.datum.applications.MemberApplications.AcceptorR\tacceptors\x1aC\n" +
+	"\bAcceptor\x12\x14\n" +
+	"\x05owner\x18\x01 \x01(\x06R\x05owner\x12!\n" +
+	"\fis_bystander\x18\x02 \x01(\bR\visBystander\"5\n" +
 	"\aOutcome\x12\f\n" +
 	"\bANSWERED\x10\x00\x12\x0f\n" +
 	"\vUNREACHABLE\x10\x01\x12\v\n" +
@@ -932,36 +1136,42 @@ func file_proto_applications_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_applications_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_applications_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_proto_applications_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_proto_applications_proto_goTypes = []any{
-	(ReportRequest_Limit)(0),        // 0: datum.applications.ReportRequest.Limit
-	(MemberApplications_Outcome)(0), // 1: datum.applications.MemberApplications.Outcome
-	(*ReportRequest)(nil),           // 2: datum.applications.ReportRequest
-	(*Trial)(nil),                   // 3: datum.applications.Trial
-	(*ReportResponse)(nil),          // 4: datum.applications.ReportResponse
-	(*ListRequest)(nil),             // 5: datum.applications.ListRequest
-	(*Application)(nil),             // 6: datum.applications.Application
-	(*MemberApplications)(nil),      // 7: datum.applications.MemberApplications
-	(*ListResponse)(nil),            // 8: datum.applications.ListResponse
-	(*Trial_Change)(nil),            // 9: datum.applications.Trial.Change
+	(ReportRequest_Limit)(0),            // 0: datum.applications.ReportRequest.Limit
+	(MemberApplications_Outcome)(0),     // 1: datum.applications.MemberApplications.Outcome
+	(*Health)(nil),                      // 2: datum.applications.Health
+	(*ReportRequest)(nil),               // 3: datum.applications.ReportRequest
+	(*Trial)(nil),                       // 4: datum.applications.Trial
+	(*ReportResponse)(nil),              // 5: datum.applications.ReportResponse
+	(*ListRequest)(nil),                 // 6: datum.applications.ListRequest
+	(*Application)(nil),                 // 7: datum.applications.Application
+	(*MemberApplications)(nil),          // 8: datum.applications.MemberApplications
+	(*ListResponse)(nil),                // 9: datum.applications.ListResponse
+	(*Trial_Change)(nil),                // 10: datum.applications.Trial.Change
+	(*MemberApplications_Acceptor)(nil), // 11: datum.applications.MemberApplications.Acceptor
 }
 var file_proto_applications_proto_depIdxs = []int32{
-	9, // 0: datum.applications.Trial.changes:type_name -> datum.applications.Trial.Change
-	3, // 1: datum.applications.ReportResponse.trial:type_name -> datum.applications.Trial
-	2, // 2: datum.applications.Application.report:type_name -> datum.applications.ReportRequest
-	1, // 3: datum.applications.MemberApplications.outcome:type_name -> datum.applications.MemberApplications.Outcome
-	6, // 4: datum.applications.MemberApplications.applications:type_name -> datum.applications.Application
-	6, // 5: datum.applications.MemberApplications.departed:type_name -> datum.applications.Application
-	7, // 6: datum.applications.ListResponse.members:type_name -> datum.applications.MemberApplications
-	2, // 7: datum.applications.Applications.Report:input_type -> datum.applications.ReportRequest
-	5, // 8: datum.applications.Applications.List:input_type -> datum.applications.ListRequest
-	4, // 9: datum.applications.Applications.Report:output_type -> datum.applications.ReportResponse
-	8, // 10: datum.applications.Applications.List:output_type -> datum.applications.ListResponse
-	9, // [9:11] is the sub-list for method output_type
-	7, // [7:9] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	2,  // 0: datum.applications.ReportRequest.before:type_name -> datum.applications.Health
+	2,  // 1: datum.applications.ReportRequest.during:type_name -> datum.applications.Health
+	10, // 2: datum.applications.Trial.changes:type_name -> datum.applications.Trial.Change
+	2,  // 3: datum.applications.Trial.before:type_name -> datum.applications.Health
+	4,  // 4: datum.applications.ReportResponse.trial:type_name -> datum.applications.Trial
+	3,  // 5: datum.applications.Application.report:type_name -> datum.applications.ReportRequest
+	1,  // 6: datum.applications.MemberApplications.outcome:type_name -> datum.applications.MemberApplications.Outcome
+	7,  // 7: datum.applications.MemberApplications.applications:type_name -> datum.applications.Application
+	7,  // 8: datum.applications.MemberApplications.departed:type_name -> datum.applications.Application
+	11, // 9: datum.applications.MemberApplications.acceptors:type_name -> datum.applications.MemberApplications.Acceptor
+	8,  // 10: datum.applications.ListResponse.members:type_name -> datum.applications.MemberApplications
+	3,  // 11: datum.applications.Applications.Report:input_type -> datum.applications.ReportRequest
+	6,  // 12: datum.applications.Applications.List:input_type -> datum.applications.ListRequest
+	5,  // 13: datum.applications.Applications.Report:output_type -> datum.applications.ReportResponse
+	9,  // 14: datum.applications.Applications.List:output_type -> datum.applications.ListResponse
+	13, // [13:15] is the sub-list for method output_type
+	11, // [11:13] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_proto_applications_proto_init() }
@@ -975,7 +1185,7 @@ func file_proto_applications_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_applications_proto_rawDesc), len(file_proto_applications_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -33,7 +33,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type ApplicationsClient interface {
 	// An application is listed while this call is open. Each report replaces the one before. The
-	// first gets an empty response. An application that `tries` also gets the trials of rollouts.
+	// first gets a response. An application that `tries` also gets the trials of rollouts.
 	Report(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReportRequest, ReportResponse], error)
 	// Lists the applications that follow any of the keys, on all members. It needs no quorum.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
@@ -75,7 +75,7 @@ func (c *applicationsClient) List(ctx context.Context, in *ListRequest, opts ...
 // for forward compatibility.
 type ApplicationsServer interface {
 	// An application is listed while this call is open. Each report replaces the one before. The
-	// first gets an empty response. An application that `tries` also gets the trials of rollouts.
+	// first gets a response. An application that `tries` also gets the trials of rollouts.
 	Report(grpc.BidiStreamingServer[ReportRequest, ReportResponse]) error
 	// Lists the applications that follow any of the keys, on all members. It needs no quorum.
 	List(context.Context, *ListRequest) (*ListResponse, error)

@@ -66,7 +66,7 @@ func Bind[T any](c *Config, read func(*View) (T, error), onChange func(T)) (*Bin
 			binding.use.beginTrial(c.trial)
 		}
 		rollout = view.rollout
-		return err
+		return c.secrets.mask(err)
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -8,8 +8,7 @@ import (
 )
 
 func TestAReaderThatPanicsRefusesTheView(t *testing.T) {
-	options := Options{OnError: func(error) {}}
-	c := &Config{options: options, reporter: newReporter(&options)}
+	c := newConfig(Options{OnError: func(error) {}})
 	c.view.Store(&View{revision: 1, values: map[string]string{"a": "good"}})
 	binding, err := Bind(c, func(view *View) (string, error) {
 		if value, found := view.Get("a"); found {

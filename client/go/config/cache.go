@@ -19,6 +19,7 @@ import (
 // view of the last run is kept in a second file when this run replaces it.
 type cache struct {
 	options *Options
+	secrets *secrets
 
 	mutex       sync.Mutex
 	hasReplaced bool
@@ -54,7 +55,7 @@ func (c *cache) read(path string) (*View, error) {
 	if err != nil {
 		return nil, fmt.Errorf("config: cannot use the cache file %s: %w", path, err)
 	}
-	view := &View{values: map[string]string{}, revision: saved.Revision, stale: true, strict: c.options.Strict}
+	view := &View{values: map[string]string{}, revision: saved.Revision, stale: true, strict: c.options.Strict, secrets: c.secrets}
 	for _, key := range saved.Keys {
 		view.values[string(key.Name)] = string(key.Value)
 	}

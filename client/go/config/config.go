@@ -33,7 +33,8 @@ type Options struct {
 	// A stage of a rollout can name one of these, such as "zone=a".
 	Labels map[string]string
 	// Health runs each second while the application tries a rollout, and fails the rollout with an
-	// error. It runs beside the other callbacks. Its context ends with the trial, and with Close.
+	// error. It also runs once before, and an error from then counts only after the check has passed.
+	// It runs beside the other callbacks. Its context ends with the trial, and with Close.
 	Health func(context.Context) error
 	// Makes View.Decode refuse unknown and missing fields. A pointer may be missing, and so may a
 	// field whose tag has omitempty. It also refuses the flaws of which it otherwise warns in the log.
@@ -56,6 +57,9 @@ type Options struct {
 	// The file has all values, and only its owner can read it.
 	CacheFile string
 
+	// Unseal opens the sealed values for View.Secret. Use IdentityFile of datum.dev/client/go/secrets.
+	Unseal func(sealed []byte) ([]byte, error)
+
 	// OnChange is called for each view after the first one, also if only View.Stale differs. names
 	// are those of the keys that were written or deleted, sorted.
 	//
@@ -74,9 +78,18 @@ type Config struct {
 	running      sync.WaitGroup
 	cache        cache
 	reporter     *reporter
+	secrets      *secrets
+	// The last rollout before whose trial the health was checked.
+	checkedFor atomic.Int64
+	// The health check has failed since a trial. That is no old trouble, or a retry would pass.
+	wasHarmed atomic.Bool
 
 	// Held while callbacks run. It guards the fields below.
 	mutex sync.Mutex
+	// Open has not returned yet.
+	isOpening bool
+	// The trial with which the application has started, until the stored keys have its values.
+	startedWith *trial
 	// Each returns why it refuses the view.
 	bindings []func(*View) error
 	// Why the bindings refuse the present view.
@@ -112,22 +125,27 @@ func Open(ctx context.Context, options Options) (*Config, error) {
 	}
 	life, stop := context.WithCancel(context.Background())
 	c := newConfig(options)
-	c.stop = stop
+	c.stop, c.isOpening, c.reporter.report.Starts = stop, true, true
 	news := make(chan error, 1)
 	c.running.Go(func() { (&follower{config: c, news: news, told: causes{}}).run(life) })
 	if err := c.awaitView(ctx, news); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("config: cannot load %q: %w", options.Prefix, err)
 	}
+	c.awaitTrial(ctx)
 	if options.CacheFile != "" {
 		c.running.Go(func() { c.keepSaving(life) })
+	}
+	if options.Unseal != nil {
+		c.running.Go(func() { c.keepOpening(life) })
 	}
 	return c, nil
 }
 
 func newConfig(options Options) *Config {
 	c := &Config{options: options, reporter: newReporter(&options)}
-	c.cache.options = &c.options
+	c.secrets = &secrets{unseal: options.Unseal, opened: map[string][]secret{}, closed: map[string]string{}}
+	c.cache.options, c.cache.secrets = &c.options, c.secrets
 	return c
 }
 
@@ -147,6 +165,26 @@ func (c *Config) awaitView(ctx context.Context, news <-chan error) error {
 		}
 	}
 	return nil
+}
+
+// awaitTrial lets the application start with a trial, if a canary has needed a restart for it.
+func (c *Config) awaitTrial(ctx context.Context) {
+	if !c.View().stale {
+		select {
+		case <-c.reporter.answered:
+		case <-time.After(c.options.Timeout):
+		case <-ctx.Done():
+		}
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.isOpening = false
+	if c.trial == nil {
+		c.reporter.endStart()
+	} else {
+		// No binding will judge the stored keys until the trial ends.
+		c.unsaved, c.startedWith = nil, c.trial
+	}
 }
 
 func (c *Config) useCacheFile() {
@@ -190,7 +228,7 @@ func (c *Config) NeedsRestart(settings ...string) {
 }
 
 // Close ends the connection. No callback runs afterwards. A rollout takes an application that ends
-// without Close, or with a panic, for dead.
+// without Close, or with a panic, for dead. So call it after SIGTERM too.
 func (c *Config) Close() {
 	if !bytes.Contains(debug.Stack(), []byte("\npanic(")) {
 		c.reporter.sayStop()
@@ -227,6 +265,12 @@ func (c *Config) show(names []string) {
 	view := c.trial.over(c.stored.Load())
 	before := c.view.Swap(view)
 	c.reporter.noteView(view)
+	if c.startedWith != nil && view.rollout == 0 {
+		kept := differences(view.values, c.startedWith.valuesOver(view))
+		if c.reporter.noteKept(strings.Join(kept, ", ")); len(kept) == 0 {
+			c.startedWith = nil
+		}
+	}
 	if before != nil && before.rollout != view.rollout {
 		names = append(differences(before.values, view.values), names...)
 		slices.Sort(names)
@@ -239,7 +283,7 @@ func (c *Config) show(names []string) {
 	if c.refusal == nil && view.rollout == 0 {
 		c.unsaved = view
 	}
-	differs := before != nil && (len(names) > 0 || before.stale != view.stale)
+	differs := before != nil && !c.isOpening && (len(names) > 0 || before.stale != view.stale)
 	if differs && c.options.OnChange != nil {
 		c.options.OnChange(view, names)
 	}

@@ -223,6 +223,12 @@ func (f *fit) checkMapping(entries map[string]*yaml.Node, fields []field, rest r
 			}
 		case rest != nil:
 			err = f.check(entries[name], rest, place)
+		case f.strict && entries[name].Kind == yaml.ScalarNode && entries[name].Value == "":
+			// The name may be the rest of a password, after a comma or a line end.
+			err = misfit(path+".***", "is unknown, and has no value")
+			if line := entries[name].Line; line > 0 {
+				err = fmt.Errorf("line %d: %w", line, err)
+			}
 		case f.strict:
 			err = misfit(place, "is unknown")
 		}

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"datum.dev/client/go/applicationspb"
@@ -140,15 +141,17 @@ func (f *follower) tell(err error) {
 // session, and neither its id nor its revision need show that.
 func (f *follower) follow(s *session) error {
 	f.config.reporter.forget()
-	for isFirst := true; ; isFirst = false {
+	report := sync.OnceFunc(func() { f.config.running.Go(func() { f.keepReporting(s) }) })
+	for {
 		revision, err := s.newestRevision(f.config.options.Prefix)
 		if err != nil {
 			return err
 		}
-		if isFirst {
-			f.config.running.Go(func() { f.keepReporting(s) })
+		// The very first report may bring a trial, which needs the keys.
+		if f.config.stored.Load() != nil {
+			report()
 		}
-		if err := f.loadAndWatch(s, revision); !errors.Is(err, rpctypes.ErrCompacted) {
+		if err := f.loadAndWatch(s, revision, report); !errors.Is(err, rpctypes.ErrCompacted) {
 			return err
 		}
 	}
@@ -167,7 +170,7 @@ func (f *follower) followStandby(s *session) error {
 			s.unwatched(func() { rest(s.ctx) })
 			continue
 		}
-		if err := f.loadAndWatch(s, revision); !errors.Is(err, rpctypes.ErrCompacted) {
+		if err := f.loadAndWatch(s, revision, func() {}); !errors.Is(err, rpctypes.ErrCompacted) {
 			return err
 		}
 	}
@@ -220,7 +223,7 @@ func (f *follower) load(s *session, revision int64) error {
 		before = view.values
 	}
 	view := &View{values: values, revision: revision, stale: s.stale, strict: f.config.options.Strict,
-		reads: &f.config.reporter.reads}
+		reads: &f.config.reporter.reads, secrets: f.config.secrets}
 	s.unwatched(func() {
 		f.config.expectLoad(revision)
 		f.config.publish(view, differences(before, values))
@@ -229,10 +232,11 @@ func (f *follower) load(s *session, revision int64) error {
 	return nil
 }
 
-func (f *follower) loadAndWatch(s *session, revision int64) error {
+func (f *follower) loadAndWatch(s *session, revision int64, afterLoad func()) error {
 	if err := f.load(s, revision); err != nil {
 		return err
 	}
+	afterLoad()
 	// A watch that begins after the newest revision gets no progress. So this one repeats a revision.
 	for response := range s.watch(f.config.options.Prefix, f.config.stored.Load().revision) {
 		if err := response.Err(); err != nil {

@@ -103,7 +103,7 @@ func (r reading) parseYAML(text string) ([]document, error) {
 		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, err
+			return nil, yamlSyntaxError(err, text)
 		}
 		if !isNull(root.Content[0]) {
 			documents = append(documents, func(target any) error { return r.storeNode(&root, target) })
@@ -125,7 +125,7 @@ func firstSaysAll(documents []document, kind reflect.Type) bool {
 func (r reading) storeNode(node *yaml.Node, target any) error {
 	// This comes first, because it refuses aliases that have no end.
 	if err := node.Decode(target); err != nil {
-		return err
+		return withoutValues(err, node)
 	}
 	return (&fit{tag: "yaml", strict: r.strict}).check(node, reflect.TypeOf(target), "")
 }

@@ -32,7 +32,7 @@ func (r reading) parseJSON(text string) ([]document, error) {
 	}
 	// This also limits the depth.
 	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
-		return nil, err
+		return nil, jsonSyntaxError(err, text)
 	}
 	tree := jsonTree{r, text, json.NewDecoder(strings.NewReader(text)), map[*yaml.Node][2]int{}, flaws{}}
 	tree.decoder.UseNumber()
@@ -106,10 +106,10 @@ func (t *jsonTree) store(root *yaml.Node, target any) error {
 	for _, node := range found.durations {
 		duration, err := time.ParseDuration(node.Value)
 		if err != nil {
-			return err
+			return fmt.Errorf("line %d: %w", lineAt(t.text, t.spans[node][0]), withoutValues(err, root))
 		}
 		text = strconv.AppendInt(append(text, t.text[done:t.spans[node][0]]...), int64(duration), 10)
 		done = t.spans[node][1]
 	}
-	return json.Unmarshal(append(text, t.text[done:]...), target)
+	return withoutValues(json.Unmarshal(append(text, t.text[done:]...), target), root)
 }

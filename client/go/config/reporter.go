@@ -38,6 +38,10 @@ var (
 type reporter struct {
 	changed chan struct{}
 	reads   reads
+	// Gets a value when the member has answered a call, or the call has ended.
+	answered chan struct{}
+	// The requests that are not in the report yet.
+	served, failed atomic.Int64
 
 	mutex  sync.Mutex
 	report *applicationspb.ReportRequest
@@ -48,8 +52,11 @@ type reporter struct {
 	acceptsFrom time.Time
 	// An application without any callback may have read its settings only at its start.
 	hasCallback bool
+	// The keys whose values the start has taken from a trial that was not written.
+	kept string
 	// Closed when the newest Report call ends.
-	ended <-chan struct{}
+	ended    <-chan struct{}
+	halvedAt time.Time
 }
 
 func newReporter(options *Options) *reporter {
@@ -61,10 +68,12 @@ func newReporter(options *Options) *reporter {
 	for label, value := range options.Labels {
 		labels = append(labels, strings.ToValidUTF8(label+"="+value, "?"))
 	}
-	return &reporter{changed: make(chan struct{}, 1), acceptsFrom: time.Now().Add(bindingWait),
+	return &reporter{changed: make(chan struct{}, 1), answered: make(chan struct{}, 1),
+		halvedAt: time.Now(), acceptsFrom: time.Now().Add(bindingWait),
 		hasCallback: options.OnChange != nil || options.Health != nil, report: &applicationspb.ReportRequest{
 			Id: firstID + reporters.Add(1), Labels: labels, Prefixes: [][]byte{[]byte(options.Prefix)},
-			Name: cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX)}}
+			Name:   cut(name, applicationspb.ReportRequest_NAME_BYTES_MAX),
+			Before: &applicationspb.Health{}, During: &applicationspb.Health{}}}
 }
 
 func cut(text string, limit applicationspb.ReportRequest_Limit) string {
@@ -94,9 +103,11 @@ func (r *reporter) judge(view *View, refusal error) {
 	r.wake()
 }
 
-func (r *reporter) wake() {
+func (r *reporter) wake() { signal(r.changed) }
+
+func signal(waiter chan<- struct{}) {
 	select {
-	case r.changed <- struct{}{}:
+	case waiter <- struct{}{}:
 	default:
 	}
 }
@@ -124,6 +135,12 @@ func (r *reporter) needsRestart(settings string) {
 	r.wake()
 }
 
+func (r *reporter) noteKept(names string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.kept = cut(names, applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
+}
+
 func (r *reporter) noteArrival(id int64) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -133,7 +150,9 @@ func (r *reporter) noteArrival(id int64) {
 
 // current needs the mutex.
 func (r *reporter) current() *applicationspb.ReportRequest {
+	r.addRequests()
 	report := proto.CloneOf(r.report)
+	report.NeedsRestart = cmp.Or(report.NeedsRestart, r.kept)
 	if r.arrived != 0 && report.Rollout == 0 && report.TriedMs == 0 {
 		report.Rollout, report.TrialFailure = r.arrived, ""
 	}
@@ -141,11 +160,15 @@ func (r *reporter) current() *applicationspb.ReportRequest {
 }
 
 // noteRollout returns true if the application has failed its trial already.
-func (r *reporter) noteRollout(id int64) bool {
+func (r *reporter) noteRollout(sent *applicationspb.Trial) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if r.report.Rollout != id {
-		r.report.Rollout, r.report.TrialFailure = id, ""
+	if r.report.Rollout != sent.Rollout {
+		r.addRequests()
+		r.report.Rollout, r.report.TrialFailure, r.report.During = sent.Rollout, "", &applicationspb.Health{}
+		if sent.Before != nil {
+			r.report.Before = sent.Before
+		}
 		r.setTried(0)
 		r.wake()
 	}
@@ -156,6 +179,7 @@ func (r *reporter) noteTrial(tried time.Duration, failure error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.setTried(tried)
+	r.report.Starts = r.report.Starts && tried == time.Millisecond
 	if failure != nil {
 		r.report.TrialFailure = cut(cmp.Or(failure.Error(), "refused"), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
 	}
@@ -171,11 +195,18 @@ func (r *reporter) setTried(tried time.Duration) {
 	r.report.TriedMs = tried.Milliseconds()
 }
 
+func (r *reporter) endStart() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.report.Starts = false
+	r.wake()
+}
+
 // sayStop waits a moment until the member has the last report.
 func (r *reporter) sayStop() {
 	r.mutex.Lock()
 	ended := r.ended
-	r.report.Stops = r.hasCallback && ended != nil
+	r.report.Stops = (r.hasCallback || r.report.Rollout != 0) && ended != nil
 	stops := r.report.Stops
 	r.mutex.Unlock()
 	if !stops {
@@ -198,6 +229,7 @@ func (r *reporter) forget() {
 // send returns why the call has ended.
 func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take func(context.Context, *applicationspb.Trial)) error {
 	var listener sync.WaitGroup
+	defer signal(r.answered)
 	defer listener.Wait()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -212,15 +244,18 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take f
 			} else if response.Trial != nil {
 				take(ctx, response.Trial)
 			}
+			signal(r.answered)
 		}
 	})
 	for ctx.Err() == nil {
 		r.mutex.Lock()
 		report, held := r.current(), time.Until(r.acceptsFrom)
-		report.Tries = report.Tries && r.hasCallback && held <= 0
+		report.Tries = report.Tries && r.hasCallback && held <= 0 || report.TriedMs > 0
 		r.ended = ctx.Done()
 		r.mutex.Unlock()
-		report.ReadKeys = r.reads.checksums(string(report.Prefixes[0]))
+		if !report.Starts {
+			report.ReadKeys = r.reads.checksums(string(report.Prefixes[0]))
+		}
 		if report.TriedMs > 0 && report.NeedsRestart == "" {
 			report.NeedsRestart = cut(r.reads.anyUntried(), applicationspb.ReportRequest_REFUSAL_BYTES_MAX)
 		}
@@ -236,7 +271,9 @@ func (r *reporter) send(ctx context.Context, connection *grpc.ClientConn, take f
 		}
 		select {
 		case <-r.changed:
-			pause(ctx, reportDelay)
+			if !report.Starts {
+				pause(ctx, reportDelay)
+			}
 		case <-time.After(repeat):
 		case <-ctx.Done():
 		}

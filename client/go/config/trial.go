@@ -4,16 +4,12 @@ package config
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"datum.dev/client/go/applicationspb"
 )
-
-const healthInterval = time.Second
 
 // A trial has the values of a rollout. They lie over the stored keys, and are never saved.
 type trial struct {
@@ -24,6 +20,8 @@ type trial struct {
 	changes map[string]*applicationspb.Trial_Change
 	// Nil until the application has accepted the trial.
 	endChecks context.CancelFunc
+	// The errors of the health check during a start.
+	told causes
 }
 
 func (t *trial) over(stored *View) *View {
@@ -31,14 +29,19 @@ func (t *trial) over(stored *View) *View {
 		return stored
 	}
 	view := *stored
-	view.rollout, view.values = t.rollout, maps.Clone(stored.values)
+	view.rollout, view.values = t.rollout, t.valuesOver(stored)
+	return &view
+}
+
+func (t *trial) valuesOver(stored *View) map[string]string {
+	values := maps.Clone(stored.values)
 	for name, change := range t.changes {
-		view.values[name] = string(change.Value)
+		values[name] = string(change.Value)
 		if change.Deleted {
-			delete(view.values, name)
+			delete(values, name)
 		}
 	}
-	return &view
+	return values
 }
 
 // A stale view ends the trial, because nobody could tell the application of an abort.
@@ -51,6 +54,9 @@ func (t *trial) endsWith(stored *View, names []string) bool {
 func (c *Config) takeTrial(call context.Context, sent *applicationspb.Trial) {
 	c.reporter.noteArrival(sent.Rollout)
 	defer c.reporter.noteArrival(0)
+	if sent.Rollout != 0 {
+		c.checkBefore(call, sent.Rollout)
+	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.setTrial(call, sent)
@@ -66,7 +72,7 @@ func (c *Config) expectLoad(revision int64) {
 	}
 }
 
-// The next four need the mutex.
+// The next three need the mutex.
 
 // setTrial ignores a message whose call has ended, because the next call brings the current trial.
 func (c *Config) setTrial(call context.Context, sent *applicationspb.Trial) {
@@ -78,14 +84,14 @@ func (c *Config) setTrial(call context.Context, sent *applicationspb.Trial) {
 		return
 	}
 	c.nextTrial = nil
-	hasFailed := c.reporter.noteRollout(sent.Rollout)
+	hasFailed := c.reporter.noteRollout(sent)
 	if c.trial != nil && sent.WrittenAs > c.stored.Load().revision {
 		c.trial.writtenAs, c.trial.writtenIn = sent.WrittenAs, call
 		return
 	}
 	c.dropTrial()
 	if sent.Rollout != 0 && !hasFailed {
-		c.trial = &trial{rollout: sent.Rollout, basedOn: sent.BasedOn, changes: map[string]*applicationspb.Trial_Change{}}
+		c.trial = &trial{rollout: sent.Rollout, basedOn: sent.BasedOn, told: causes{}, changes: map[string]*applicationspb.Trial_Change{}}
 		for _, change := range sent.Changes {
 			c.trial.changes[strings.TrimPrefix(string(change.Key), c.options.Prefix)] = change
 		}
@@ -108,36 +114,4 @@ func (c *Config) failTrial(why error) {
 	c.reporter.noteTrial(0, why)
 	c.dropTrial()
 	c.show(nil)
-}
-
-func (c *Config) beginChecks(t *trial) {
-	if t.endChecks != nil {
-		return
-	}
-	ctx, end := context.WithCancel(context.Background())
-	t.endChecks = end
-	c.reporter.noteTrial(time.Millisecond, nil)
-	go func() {
-		began := time.Now()
-		for pause(ctx, healthInterval); ctx.Err() == nil; pause(ctx, healthInterval) {
-			c.checkHealth(ctx, time.Since(began))
-		}
-	}()
-}
-
-func (c *Config) checkHealth(ctx context.Context, tried time.Duration) {
-	var err error
-	if c.options.Health != nil {
-		err = c.options.Health(ctx)
-	}
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	switch {
-	case ctx.Err() != nil:
-	case err == nil:
-		c.reporter.noteTrial(tried, nil)
-	default:
-		c.options.OnError(fmt.Errorf("config: rollout %d makes the application unhealthy: %w", c.trial.rollout, err))
-		c.failTrial(fmt.Errorf("unhealthy: %w", err))
-	}
 }

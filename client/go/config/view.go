@@ -21,6 +21,7 @@ type View struct {
 	strict   bool
 	rollout  int64
 	reads    *reads
+	secrets  *secrets
 	// A binding has got this view.
 	isBound bool
 	// The reads of that binding, if it has no callback.

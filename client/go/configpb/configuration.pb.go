@@ -1376,8 +1376,10 @@ type Wait struct {
 	// Up to a day. 0 means a minute.
 	TimeoutMs         int64 `protobuf:"varint,1,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	RollbackOnRefusal bool  `protobuf:"varint,2,opt,name=rollback_on_refusal,json=rollbackOnRefusal,proto3" json:"rollback_on_refusal,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The number of applications that the caller has listed before. Missing ones count as gone.
+	Expected      int32 `protobuf:"varint,3,opt,name=expected,proto3" json:"expected,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Wait) Reset() {
@@ -1422,6 +1424,13 @@ func (x *Wait) GetRollbackOnRefusal() bool {
 		return x.RollbackOnRefusal
 	}
 	return false
+}
+
+func (x *Wait) GetExpected() int32 {
+	if x != nil {
+		return x.Expected
+	}
+	return 0
 }
 
 type ApplyResponse struct {
@@ -2179,11 +2188,12 @@ const file_proto_configuration_proto_rawDesc = "" +
 	"\tEDITS_MAX\x10І\x03\x12\x10\n" +
 	"\tBYTES_MAX\x10\x80\x80\x80\n" +
 	"\x12\x18\n" +
-	"\x11ENCODED_BYTES_MAX\x10\x80\x80\x80\f\"U\n" +
+	"\x11ENCODED_BYTES_MAX\x10\x80\x80\x80\f\"q\n" +
 	"\x04Wait\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x01 \x01(\x03R\ttimeoutMs\x12.\n" +
-	"\x13rollback_on_refusal\x18\x02 \x01(\bR\x11rollbackOnRefusal\"=\n" +
+	"\x13rollback_on_refusal\x18\x02 \x01(\bR\x11rollbackOnRefusal\x12\x1a\n" +
+	"\bexpected\x18\x03 \x01(\x05R\bexpected\"=\n" +
 	"\rApplyResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\"\x82\x02\n" +
 	"\x0fRollbackRequest\x12\x10\n" +

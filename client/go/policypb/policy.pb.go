@@ -202,7 +202,7 @@ const (
 	SteerRequest_NONE SteerRequest_Action = 0
 	// The canaries keep the trial, and can still fail it.
 	SteerRequest_PAUSE SteerRequest_Action = 1
-	// Also replaces the canaries that have stopped.
+	// Also gives up vacant seats, and stops waiting for programs that have left.
 	SteerRequest_RESUME SteerRequest_Action = 2
 	// Resumes, and ends the stage without evidence.
 	SteerRequest_PROMOTE SteerRequest_Action = 3
@@ -275,7 +275,10 @@ type Policy struct {
 	ProposerRoles []string `protobuf:"bytes,9,rep,name=proposer_roles,json=proposerRoles,proto3" json:"proposer_roles,omitempty"`
 	ApproverRoles []string `protobuf:"bytes,10,rep,name=approver_roles,json=approverRoles,proto3" json:"approver_roles,omitempty"`
 	// Each change must begin with these stages, after its approvals.
-	Rollout       *Strategy `protobuf:"bytes,11,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	Rollout *Strategy `protobuf:"bytes,11,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	// Up to 64 public keys of age ("age1..."). Each value must then be an age file with a stanza for
+	// each recipient of the key's policies (docs/secrets.md).
+	Recipients    []string `protobuf:"bytes,12,rep,name=recipients,proto3" json:"recipients,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -387,6 +390,13 @@ func (x *Policy) GetRollout() *Strategy {
 	return nil
 }
 
+func (x *Policy) GetRecipients() []string {
+	if x != nil {
+		return x.Recipients
+	}
+	return nil
+}
+
 // Why a key breaks a policy.
 type Violation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -459,10 +469,12 @@ func (x *Violation) GetReason() string {
 }
 
 type SetRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Policy        *Policy                `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Policy *Policy                `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
+	// Needed to replace a policy that has recipients by one that has none.
+	DropsRecipients bool `protobuf:"varint,2,opt,name=drops_recipients,json=dropsRecipients,proto3" json:"drops_recipients,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetRequest) Reset() {
@@ -500,6 +512,13 @@ func (x *SetRequest) GetPolicy() *Policy {
 		return x.Policy
 	}
 	return nil
+}
+
+func (x *SetRequest) GetDropsRecipients() bool {
+	if x != nil {
+		return x.DropsRecipients
+	}
+	return false
 }
 
 type SetResponse struct {
@@ -911,7 +930,9 @@ type CheckResponse struct {
 	MayBypass       bool  `protobuf:"varint,5,opt,name=may_bypass,json=mayBypass,proto3" json:"may_bypass,omitempty"`
 	MayPropose      bool  `protobuf:"varint,6,opt,name=may_propose,json=mayPropose,proto3" json:"may_propose,omitempty"`
 	// Set if the policies ask for stages.
-	Rollout       *Strategy `protobuf:"bytes,7,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	Rollout *Strategy `protobuf:"bytes,7,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	// The keys of the plan whose values must be sealed, also those that it only compares.
+	Sealings      []*CheckResponse_Sealing `protobuf:"bytes,8,rep,name=sealings,proto3" json:"sealings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -991,6 +1012,13 @@ func (x *CheckResponse) GetMayPropose() bool {
 func (x *CheckResponse) GetRollout() *Strategy {
 	if x != nil {
 		return x.Rollout
+	}
+	return nil
+}
+
+func (x *CheckResponse) GetSealings() []*CheckResponse_Sealing {
+	if x != nil {
+		return x.Sealings
 	}
 	return nil
 }
@@ -1120,8 +1148,10 @@ type Proposal struct {
 	MaySteer    bool `protobuf:"varint,20,opt,name=may_steer,json=maySteer,proto3" json:"may_steer,omitempty"`
 	MayPromote  bool `protobuf:"varint,21,opt,name=may_promote,json=mayPromote,proto3" json:"may_promote,omitempty"`
 	// The proposal is OPEN while this runs.
-	Rollout       *Rollout       `protobuf:"bytes,22,opt,name=rollout,proto3" json:"rollout,omitempty"`
-	Wait          *configpb.Wait `protobuf:"bytes,23,opt,name=wait,proto3" json:"wait,omitempty"`
+	Rollout *Rollout       `protobuf:"bytes,22,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	Wait    *configpb.Wait `protobuf:"bytes,23,opt,name=wait,proto3" json:"wait,omitempty"`
+	// The written rollout that it takes back. It then needs no stages, and its own do not bake.
+	Undoes        int64 `protobuf:"varint,24,opt,name=undoes,proto3" json:"undoes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1315,6 +1345,13 @@ func (x *Proposal) GetWait() *configpb.Wait {
 		return x.Wait
 	}
 	return nil
+}
+
+func (x *Proposal) GetUndoes() int64 {
+	if x != nil {
+		return x.Undoes
+	}
+	return 0
 }
 
 type ProposeRequest struct {
@@ -1570,8 +1607,10 @@ type ProposedChange struct {
 	// What the key has now. It is left out if the proposal is closed, and beyond 8 MiB in all.
 	PresentValue      []byte `protobuf:"bytes,2,opt,name=present_value,json=presentValue,proto3" json:"present_value,omitempty"`
 	LacksPresentValue bool   `protobuf:"varint,3,opt,name=lacks_present_value,json=lacksPresentValue,proto3" json:"lacks_present_value,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// After a failed rollout: the CRC32C of the value.
+	FailedChecksum *uint32 `protobuf:"fixed32,4,opt,name=failed_checksum,json=failedChecksum,proto3,oneof" json:"failed_checksum,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ProposedChange) Reset() {
@@ -1623,6 +1662,13 @@ func (x *ProposedChange) GetLacksPresentValue() bool {
 		return x.LacksPresentValue
 	}
 	return false
+}
+
+func (x *ProposedChange) GetFailedChecksum() uint32 {
+	if x != nil && x.FailedChecksum != nil {
+		return *x.FailedChecksum
+	}
+	return 0
 }
 
 type ShowResponse struct {
@@ -2107,11 +2153,64 @@ func (x *OutcomeResponse) GetOutcome() *Outcome {
 	return nil
 }
 
+type CheckResponse_Sealing struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Sorted.
+	Recipients    []string `protobuf:"bytes,1,rep,name=recipients,proto3" json:"recipients,omitempty"`
+	Keys          [][]byte `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckResponse_Sealing) Reset() {
+	*x = CheckResponse_Sealing{}
+	mi := &file_proto_policy_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckResponse_Sealing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckResponse_Sealing) ProtoMessage() {}
+
+func (x *CheckResponse_Sealing) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_policy_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckResponse_Sealing.ProtoReflect.Descriptor instead.
+func (*CheckResponse_Sealing) Descriptor() ([]byte, []int) {
+	return file_proto_policy_proto_rawDescGZIP(), []int{11, 0}
+}
+
+func (x *CheckResponse_Sealing) GetRecipients() []string {
+	if x != nil {
+		return x.Recipients
+	}
+	return nil
+}
+
+func (x *CheckResponse_Sealing) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 var File_proto_policy_proto protoreflect.FileDescriptor
 
 const file_proto_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x18proto/applications.proto\x1a\x19proto/configuration.proto\x1a\x13proto/rollout.proto\"\xae\x03\n" +
+	"\x12proto/policy.proto\x12\fdatum.policy\x1a\x18proto/applications.proto\x1a\x19proto/configuration.proto\x1a\x13proto/rollout.proto\"\xce\x03\n" +
 	"\x06Policy\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05match\x18\x02 \x01(\tR\x05match\x12\x16\n" +
@@ -2124,7 +2223,10 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x0eproposer_roles\x18\t \x03(\tR\rproposerRoles\x12%\n" +
 	"\x0eapprover_roles\x18\n" +
 	" \x03(\tR\rapproverRoles\x120\n" +
-	"\arollout\x18\v \x01(\v2\x16.datum.policy.StrategyR\arollout\";\n" +
+	"\arollout\x18\v \x01(\v2\x16.datum.policy.StrategyR\arollout\x12\x1e\n" +
+	"\n" +
+	"recipients\x18\f \x03(\tR\n" +
+	"recipients\";\n" +
 	"\bLanguage\x12\v\n" +
 	"\aBY_NAME\x10\x00\x12\b\n" +
 	"\x04JSON\x10\x01\x12\b\n" +
@@ -2135,10 +2237,11 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\x05R\x04line\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\":\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"e\n" +
 	"\n" +
 	"SetRequest\x12,\n" +
-	"\x06policy\x18\x01 \x01(\v2\x14.datum.policy.PolicyR\x06policy\"\r\n" +
+	"\x06policy\x18\x01 \x01(\v2\x14.datum.policy.PolicyR\x06policy\x12)\n" +
+	"\x10drops_recipients\x18\x02 \x01(\bR\x0fdropsRecipients\"\r\n" +
 	"\vSetResponse\"=\n" +
 	"\rRemoveRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
@@ -2161,7 +2264,7 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x04next\x18\x05 \x01(\fR\x04next\x12!\n" +
 	"\fschema_notes\x18\x06 \x03(\tR\vschemaNotes\">\n" +
 	"\fCheckRequest\x12.\n" +
-	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xb0\x02\n" +
+	"\x04plan\x18\x01 \x01(\v2\x1a.datum.config.ApplyRequestR\x04plan\"\xb0\x03\n" +
 	"\rCheckResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x127\n" +
 	"\n" +
@@ -2173,12 +2276,18 @@ const file_proto_policy_proto_rawDesc = "" +
 	"may_bypass\x18\x05 \x01(\bR\tmayBypass\x12\x1f\n" +
 	"\vmay_propose\x18\x06 \x01(\bR\n" +
 	"mayPropose\x120\n" +
-	"\arollout\x18\a \x01(\v2\x16.datum.policy.StrategyR\arollout\"9\n" +
+	"\arollout\x18\a \x01(\v2\x16.datum.policy.StrategyR\arollout\x12?\n" +
+	"\bsealings\x18\b \x03(\v2#.datum.policy.CheckResponse.SealingR\bsealings\x1a=\n" +
+	"\aSealing\x12\x1e\n" +
+	"\n" +
+	"recipients\x18\x01 \x03(\tR\n" +
+	"recipients\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\fR\x04keys\"9\n" +
 	"\rSyntaxRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"G\n" +
 	"\x0eSyntaxResponse\x125\n" +
-	"\tviolation\x18\x01 \x01(\v2\x17.datum.policy.ViolationR\tviolation\"\xeb\x06\n" +
+	"\tviolation\x18\x01 \x01(\v2\x17.datum.policy.ViolationR\tviolation\"\x83\a\n" +
 	"\bProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x122\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1c.datum.policy.Proposal.StateR\x05state\x12\x16\n" +
@@ -2207,7 +2316,8 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\vmay_promote\x18\x15 \x01(\bR\n" +
 	"mayPromote\x12/\n" +
 	"\arollout\x18\x16 \x01(\v2\x15.datum.policy.RolloutR\arollout\x12&\n" +
-	"\x04wait\x18\x17 \x01(\v2\x12.datum.config.WaitR\x04wait\"o\n" +
+	"\x04wait\x18\x17 \x01(\v2\x12.datum.config.WaitR\x04wait\x12\x16\n" +
+	"\x06undoes\x18\x18 \x01(\x03R\x06undoes\"o\n" +
 	"\x05State\x12\b\n" +
 	"\x04OPEN\x10\x00\x12\v\n" +
 	"\aWRITTEN\x10\x01\x12\f\n" +
@@ -2235,11 +2345,13 @@ const file_proto_policy_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x124\n" +
 	"\tproposals\x18\x02 \x03(\v2\x16.datum.policy.ProposalR\tproposals\"\x1d\n" +
 	"\vShowRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x03R\x02id\"\x8d\x01\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\"\xcf\x01\n" +
 	"\x0eProposedChange\x12&\n" +
 	"\x04edit\x18\x01 \x01(\v2\x12.datum.config.EditR\x04edit\x12#\n" +
 	"\rpresent_value\x18\x02 \x01(\fR\fpresentValue\x12.\n" +
-	"\x13lacks_present_value\x18\x03 \x01(\bR\x11lacksPresentValue\"\xc4\x01\n" +
+	"\x13lacks_present_value\x18\x03 \x01(\bR\x11lacksPresentValue\x12,\n" +
+	"\x0ffailed_checksum\x18\x04 \x01(\aH\x00R\x0efailedChecksum\x88\x01\x01B\x12\n" +
+	"\x10_failed_checksum\"\xc4\x01\n" +
 	"\fShowResponse\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.datum.config.HeaderR\x06header\x122\n" +
 	"\bproposal\x18\x02 \x01(\v2\x16.datum.policy.ProposalR\bproposal\x126\n" +
@@ -2312,7 +2424,7 @@ func file_proto_policy_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_proto_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_proto_policy_proto_goTypes = []any{
 	(Policy_Language)(0),               // 0: datum.policy.Policy.Language
 	(Proposal_State)(0),                // 1: datum.policy.Proposal.State
@@ -2347,89 +2459,91 @@ var file_proto_policy_proto_goTypes = []any{
 	(*SteerRequest)(nil),               // 30: datum.policy.SteerRequest
 	(*OutcomeRequest)(nil),             // 31: datum.policy.OutcomeRequest
 	(*OutcomeResponse)(nil),            // 32: datum.policy.OutcomeResponse
-	(*Strategy)(nil),                   // 33: datum.policy.Strategy
-	(*configpb.Header)(nil),            // 34: datum.config.Header
-	(*configpb.ApplyRequest)(nil),      // 35: datum.config.ApplyRequest
-	(*Rollout)(nil),                    // 36: datum.policy.Rollout
-	(*configpb.Wait)(nil),              // 37: datum.config.Wait
-	(*configpb.Edit)(nil),              // 38: datum.config.Edit
-	(*Progress)(nil),                   // 39: datum.policy.Progress
-	(*applicationspb.Application)(nil), // 40: datum.applications.Application
-	(*Outcome)(nil),                    // 41: datum.policy.Outcome
+	(*CheckResponse_Sealing)(nil),      // 33: datum.policy.CheckResponse.Sealing
+	(*Strategy)(nil),                   // 34: datum.policy.Strategy
+	(*configpb.Header)(nil),            // 35: datum.config.Header
+	(*configpb.ApplyRequest)(nil),      // 36: datum.config.ApplyRequest
+	(*Rollout)(nil),                    // 37: datum.policy.Rollout
+	(*configpb.Wait)(nil),              // 38: datum.config.Wait
+	(*configpb.Edit)(nil),              // 39: datum.config.Edit
+	(*Progress)(nil),                   // 40: datum.policy.Progress
+	(*applicationspb.Application)(nil), // 41: datum.applications.Application
+	(*Outcome)(nil),                    // 42: datum.policy.Outcome
 }
 var file_proto_policy_proto_depIdxs = []int32{
 	0,  // 0: datum.policy.Policy.language:type_name -> datum.policy.Policy.Language
-	33, // 1: datum.policy.Policy.rollout:type_name -> datum.policy.Strategy
+	34, // 1: datum.policy.Policy.rollout:type_name -> datum.policy.Strategy
 	4,  // 2: datum.policy.SetRequest.policy:type_name -> datum.policy.Policy
-	34, // 3: datum.policy.ListResponse.header:type_name -> datum.config.Header
+	35, // 3: datum.policy.ListResponse.header:type_name -> datum.config.Header
 	4,  // 4: datum.policy.ListResponse.policies:type_name -> datum.policy.Policy
 	4,  // 5: datum.policy.ScanRequest.policy:type_name -> datum.policy.Policy
-	34, // 6: datum.policy.ScanResponse.header:type_name -> datum.config.Header
+	35, // 6: datum.policy.ScanResponse.header:type_name -> datum.config.Header
 	5,  // 7: datum.policy.ScanResponse.violations:type_name -> datum.policy.Violation
-	35, // 8: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
-	34, // 9: datum.policy.CheckResponse.header:type_name -> datum.config.Header
+	36, // 8: datum.policy.CheckRequest.plan:type_name -> datum.config.ApplyRequest
+	35, // 9: datum.policy.CheckResponse.header:type_name -> datum.config.Header
 	5,  // 10: datum.policy.CheckResponse.violations:type_name -> datum.policy.Violation
-	33, // 11: datum.policy.CheckResponse.rollout:type_name -> datum.policy.Strategy
-	5,  // 12: datum.policy.SyntaxResponse.violation:type_name -> datum.policy.Violation
-	1,  // 13: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
-	36, // 14: datum.policy.Proposal.rollout:type_name -> datum.policy.Rollout
-	37, // 15: datum.policy.Proposal.wait:type_name -> datum.config.Wait
-	35, // 16: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
-	34, // 17: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
-	18, // 18: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
-	34, // 19: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
-	18, // 20: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
-	38, // 21: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
-	34, // 22: datum.policy.ShowResponse.header:type_name -> datum.config.Header
-	18, // 23: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
-	24, // 24: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
-	37, // 25: datum.policy.ApproveRequest.wait:type_name -> datum.config.Wait
-	19, // 26: datum.policy.StartRequest.proposal:type_name -> datum.policy.ProposeRequest
-	33, // 27: datum.policy.StartRequest.strategy:type_name -> datum.policy.Strategy
-	34, // 28: datum.policy.ProgressResponse.header:type_name -> datum.config.Header
-	18, // 29: datum.policy.ProgressResponse.proposal:type_name -> datum.policy.Proposal
-	39, // 30: datum.policy.ProgressResponse.progress:type_name -> datum.policy.Progress
-	40, // 31: datum.policy.ProgressResponse.culprit:type_name -> datum.applications.Application
-	3,  // 32: datum.policy.SteerRequest.action:type_name -> datum.policy.SteerRequest.Action
-	34, // 33: datum.policy.OutcomeResponse.header:type_name -> datum.config.Header
-	41, // 34: datum.policy.OutcomeResponse.outcome:type_name -> datum.policy.Outcome
-	6,  // 35: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
-	8,  // 36: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
-	10, // 37: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
-	12, // 38: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
-	14, // 39: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
-	16, // 40: datum.policy.Policies.CheckSyntax:input_type -> datum.policy.SyntaxRequest
-	19, // 41: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
-	21, // 42: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
-	23, // 43: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
-	26, // 44: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
-	27, // 45: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
-	27, // 46: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
-	28, // 47: datum.policy.Rollouts.Start:input_type -> datum.policy.StartRequest
-	23, // 48: datum.policy.Rollouts.Progress:input_type -> datum.policy.ShowRequest
-	30, // 49: datum.policy.Rollouts.Steer:input_type -> datum.policy.SteerRequest
-	31, // 50: datum.policy.Rollouts.Outcome:input_type -> datum.policy.OutcomeRequest
-	7,  // 51: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
-	9,  // 52: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
-	11, // 53: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
-	13, // 54: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
-	15, // 55: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
-	17, // 56: datum.policy.Policies.CheckSyntax:output_type -> datum.policy.SyntaxResponse
-	20, // 57: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
-	22, // 58: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
-	25, // 59: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
-	20, // 60: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
-	20, // 61: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
-	20, // 62: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
-	20, // 63: datum.policy.Rollouts.Start:output_type -> datum.policy.ProposalResponse
-	29, // 64: datum.policy.Rollouts.Progress:output_type -> datum.policy.ProgressResponse
-	20, // 65: datum.policy.Rollouts.Steer:output_type -> datum.policy.ProposalResponse
-	32, // 66: datum.policy.Rollouts.Outcome:output_type -> datum.policy.OutcomeResponse
-	51, // [51:67] is the sub-list for method output_type
-	35, // [35:51] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	34, // 11: datum.policy.CheckResponse.rollout:type_name -> datum.policy.Strategy
+	33, // 12: datum.policy.CheckResponse.sealings:type_name -> datum.policy.CheckResponse.Sealing
+	5,  // 13: datum.policy.SyntaxResponse.violation:type_name -> datum.policy.Violation
+	1,  // 14: datum.policy.Proposal.state:type_name -> datum.policy.Proposal.State
+	37, // 15: datum.policy.Proposal.rollout:type_name -> datum.policy.Rollout
+	38, // 16: datum.policy.Proposal.wait:type_name -> datum.config.Wait
+	36, // 17: datum.policy.ProposeRequest.plan:type_name -> datum.config.ApplyRequest
+	35, // 18: datum.policy.ProposalResponse.header:type_name -> datum.config.Header
+	18, // 19: datum.policy.ProposalResponse.proposal:type_name -> datum.policy.Proposal
+	35, // 20: datum.policy.ProposalListResponse.header:type_name -> datum.config.Header
+	18, // 21: datum.policy.ProposalListResponse.proposals:type_name -> datum.policy.Proposal
+	39, // 22: datum.policy.ProposedChange.edit:type_name -> datum.config.Edit
+	35, // 23: datum.policy.ShowResponse.header:type_name -> datum.config.Header
+	18, // 24: datum.policy.ShowResponse.proposal:type_name -> datum.policy.Proposal
+	24, // 25: datum.policy.ShowResponse.changes:type_name -> datum.policy.ProposedChange
+	38, // 26: datum.policy.ApproveRequest.wait:type_name -> datum.config.Wait
+	19, // 27: datum.policy.StartRequest.proposal:type_name -> datum.policy.ProposeRequest
+	34, // 28: datum.policy.StartRequest.strategy:type_name -> datum.policy.Strategy
+	35, // 29: datum.policy.ProgressResponse.header:type_name -> datum.config.Header
+	18, // 30: datum.policy.ProgressResponse.proposal:type_name -> datum.policy.Proposal
+	40, // 31: datum.policy.ProgressResponse.progress:type_name -> datum.policy.Progress
+	41, // 32: datum.policy.ProgressResponse.culprit:type_name -> datum.applications.Application
+	3,  // 33: datum.policy.SteerRequest.action:type_name -> datum.policy.SteerRequest.Action
+	35, // 34: datum.policy.OutcomeResponse.header:type_name -> datum.config.Header
+	42, // 35: datum.policy.OutcomeResponse.outcome:type_name -> datum.policy.Outcome
+	6,  // 36: datum.policy.Policies.Set:input_type -> datum.policy.SetRequest
+	8,  // 37: datum.policy.Policies.Remove:input_type -> datum.policy.RemoveRequest
+	10, // 38: datum.policy.Policies.List:input_type -> datum.policy.ListRequest
+	12, // 39: datum.policy.Policies.Scan:input_type -> datum.policy.ScanRequest
+	14, // 40: datum.policy.Policies.Check:input_type -> datum.policy.CheckRequest
+	16, // 41: datum.policy.Policies.CheckSyntax:input_type -> datum.policy.SyntaxRequest
+	19, // 42: datum.policy.Proposals.Propose:input_type -> datum.policy.ProposeRequest
+	21, // 43: datum.policy.Proposals.List:input_type -> datum.policy.ProposalListRequest
+	23, // 44: datum.policy.Proposals.Show:input_type -> datum.policy.ShowRequest
+	26, // 45: datum.policy.Proposals.Approve:input_type -> datum.policy.ApproveRequest
+	27, // 46: datum.policy.Proposals.Reject:input_type -> datum.policy.CloseRequest
+	27, // 47: datum.policy.Proposals.Withdraw:input_type -> datum.policy.CloseRequest
+	28, // 48: datum.policy.Rollouts.Start:input_type -> datum.policy.StartRequest
+	23, // 49: datum.policy.Rollouts.Progress:input_type -> datum.policy.ShowRequest
+	30, // 50: datum.policy.Rollouts.Steer:input_type -> datum.policy.SteerRequest
+	31, // 51: datum.policy.Rollouts.Outcome:input_type -> datum.policy.OutcomeRequest
+	7,  // 52: datum.policy.Policies.Set:output_type -> datum.policy.SetResponse
+	9,  // 53: datum.policy.Policies.Remove:output_type -> datum.policy.RemoveResponse
+	11, // 54: datum.policy.Policies.List:output_type -> datum.policy.ListResponse
+	13, // 55: datum.policy.Policies.Scan:output_type -> datum.policy.ScanResponse
+	15, // 56: datum.policy.Policies.Check:output_type -> datum.policy.CheckResponse
+	17, // 57: datum.policy.Policies.CheckSyntax:output_type -> datum.policy.SyntaxResponse
+	20, // 58: datum.policy.Proposals.Propose:output_type -> datum.policy.ProposalResponse
+	22, // 59: datum.policy.Proposals.List:output_type -> datum.policy.ProposalListResponse
+	25, // 60: datum.policy.Proposals.Show:output_type -> datum.policy.ShowResponse
+	20, // 61: datum.policy.Proposals.Approve:output_type -> datum.policy.ProposalResponse
+	20, // 62: datum.policy.Proposals.Reject:output_type -> datum.policy.ProposalResponse
+	20, // 63: datum.policy.Proposals.Withdraw:output_type -> datum.policy.ProposalResponse
+	20, // 64: datum.policy.Rollouts.Start:output_type -> datum.policy.ProposalResponse
+	29, // 65: datum.policy.Rollouts.Progress:output_type -> datum.policy.ProgressResponse
+	20, // 66: datum.policy.Rollouts.Steer:output_type -> datum.policy.ProposalResponse
+	32, // 67: datum.policy.Rollouts.Outcome:output_type -> datum.policy.OutcomeResponse
+	52, // [52:68] is the sub-list for method output_type
+	36, // [36:52] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_proto_policy_proto_init() }
@@ -2438,13 +2552,14 @@ func file_proto_policy_proto_init() {
 		return
 	}
 	file_proto_rollout_proto_init()
+	file_proto_policy_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_policy_proto_rawDesc), len(file_proto_policy_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -159,7 +159,9 @@ type Rollout struct {
 	// It is paused, because its cluster was restored or promoted.
 	WasRestored bool `protobuf:"varint,6,opt,name=was_restored,json=wasRestored,proto3" json:"was_restored,omitempty"`
 	// The stages that a person has ended early, from 0.
-	Promoted      []int32 `protobuf:"varint,7,rep,packed,name=promoted,proto3" json:"promoted,omitempty"`
+	Promoted []int32 `protobuf:"varint,7,rep,packed,name=promoted,proto3" json:"promoted,omitempty"`
+	// It is written, and its undo needs no stages.
+	HasQuickUndo  bool `protobuf:"varint,8,opt,name=has_quick_undo,json=hasQuickUndo,proto3" json:"has_quick_undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -243,7 +245,14 @@ func (x *Rollout) GetPromoted() []int32 {
 	return nil
 }
 
-// An application in a stage.
+func (x *Rollout) GetHasQuickUndo() bool {
+	if x != nil {
+		return x.HasQuickUndo
+	}
+	return false
+}
+
+// A seat of a stage, and the application that has it. The seat is vacant if that has stopped.
 type Canary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -253,7 +262,17 @@ type Canary struct {
 	Stage int32        `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"`
 	State Canary_State `protobuf:"varint,4,opt,name=state,proto3,enum=datum.policy.Canary_State" json:"state,omitempty"`
 	// Its address and port.
-	Client        string `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
+	Client string `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
+	User   string `protobuf:"bytes,6,opt,name=user,proto3" json:"user,omitempty"`
+	// A checksum of its program and prefixes. Only an application of this kind can take the seat.
+	Kind uint32 `protobuf:"fixed32,7,opt,name=kind,proto3" json:"kind,omitempty"`
+	// How often the seat has passed to another application in this stage.
+	Handovers int32 `protobuf:"varint,8,opt,name=handovers,proto3" json:"handovers,omitempty"`
+	// It needs a restart, so the next application of its kind that starts takes the seat.
+	AwaitsStart bool `protobuf:"varint,9,opt,name=awaits_start,json=awaitsStart,proto3" json:"awaits_start,omitempty"`
+	// It has started with the trial's values.
+	HasStarted    bool                   `protobuf:"varint,10,opt,name=has_started,json=hasStarted,proto3" json:"has_started,omitempty"`
+	Before        *applicationspb.Health `protobuf:"bytes,11,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +342,48 @@ func (x *Canary) GetClient() string {
 	return ""
 }
 
+func (x *Canary) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Canary) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *Canary) GetHandovers() int32 {
+	if x != nil {
+		return x.Handovers
+	}
+	return 0
+}
+
+func (x *Canary) GetAwaitsStart() bool {
+	if x != nil {
+		return x.AwaitsStart
+	}
+	return false
+}
+
+func (x *Canary) GetHasStarted() bool {
+	if x != nil {
+		return x.HasStarted
+	}
+	return false
+}
+
+func (x *Canary) GetBefore() *applicationspb.Health {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
 // What only the leader knows.
 type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -334,7 +395,11 @@ type Progress struct {
 	// The first 200. Healthy ones come last.
 	Canaries []*Canary `protobuf:"bytes,4,rep,name=canaries,proto3" json:"canaries,omitempty"`
 	// Rollout.stage at that time.
-	Stage         int32 `protobuf:"varint,5,opt,name=stage,proto3" json:"stage,omitempty"`
+	Stage int32 `protobuf:"varint,5,opt,name=stage,proto3" json:"stage,omitempty"`
+	// `waiting` in one word: applications, canary, restart, rollout, space or user.
+	WaitsFor string `protobuf:"bytes,6,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	// The canary that needs a restart, with its last report.
+	Restarts      *applicationspb.Application `protobuf:"bytes,7,opt,name=restarts,proto3" json:"restarts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -402,6 +467,20 @@ func (x *Progress) GetStage() int32 {
 		return x.Stage
 	}
 	return 0
+}
+
+func (x *Progress) GetWaitsFor() string {
+	if x != nil {
+		return x.WaitsFor
+	}
+	return ""
+}
+
+func (x *Progress) GetRestarts() *applicationspb.Application {
+	if x != nil {
+		return x.Restarts
+	}
+	return nil
 }
 
 // What the applications have made of one revision.
@@ -681,7 +760,7 @@ const file_proto_rollout_proto_rawDesc = "" +
 	"\x06stages\x18\x01 \x03(\tR\x06stages\x12\x17\n" +
 	"\abake_ms\x18\x02 \x01(\x03R\x06bakeMs\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18\x03 \x01(\x03R\ttimeoutMs\"\xe2\x01\n" +
+	"timeout_ms\x18\x03 \x01(\x03R\ttimeoutMs\"\x88\x02\n" +
 	"\aRollout\x122\n" +
 	"\bstrategy\x18\x01 \x01(\v2\x16.datum.policy.StrategyR\bstrategy\x12\x1b\n" +
 	"\thas_begun\x18\x02 \x01(\bR\bhasBegun\x12\x14\n" +
@@ -689,25 +768,36 @@ const file_proto_rollout_proto_rawDesc = "" +
 	"\x05sizes\x18\x04 \x03(\x05R\x05sizes\x12\x1b\n" +
 	"\tis_paused\x18\x05 \x01(\bR\bisPaused\x12!\n" +
 	"\fwas_restored\x18\x06 \x01(\bR\vwasRestored\x12\x1a\n" +
-	"\bpromoted\x18\a \x03(\x05R\bpromoted\"\xdc\x01\n" +
+	"\bpromoted\x18\a \x03(\x05R\bpromoted\x12$\n" +
+	"\x0ehas_quick_undo\x18\b \x01(\bR\fhasQuickUndo\"\x9a\x03\n" +
 	"\x06Canary\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05stage\x18\x03 \x01(\x05R\x05stage\x120\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x1a.datum.policy.Canary.StateR\x05state\x12\x16\n" +
-	"\x06client\x18\x05 \x01(\tR\x06client\"N\n" +
+	"\x06client\x18\x05 \x01(\tR\x06client\x12\x12\n" +
+	"\x04user\x18\x06 \x01(\tR\x04user\x12\x12\n" +
+	"\x04kind\x18\a \x01(\aR\x04kind\x12\x1c\n" +
+	"\thandovers\x18\b \x01(\x05R\thandovers\x12!\n" +
+	"\fawaits_start\x18\t \x01(\bR\vawaitsStart\x12\x1f\n" +
+	"\vhas_started\x18\n" +
+	" \x01(\bR\n" +
+	"hasStarted\x122\n" +
+	"\x06before\x18\v \x01(\v2\x1a.datum.applications.HealthR\x06before\"N\n" +
 	"\x05State\x12\v\n" +
 	"\aPENDING\x10\x00\x12\v\n" +
 	"\aMISSING\x10\x01\x12\v\n" +
 	"\aSTOPPED\x10\x02\x12\x11\n" +
 	"\rNEEDS_RESTART\x10\x03\x12\v\n" +
-	"\aHEALTHY\x10\x04\"\xab\x01\n" +
+	"\aHEALTHY\x10\x04\"\x85\x02\n" +
 	"\bProgress\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\tR\awaiting\x12\x19\n" +
 	"\bbaked_ms\x18\x02 \x01(\x03R\abakedMs\x12\"\n" +
 	"\fapplications\x18\x03 \x01(\x05R\fapplications\x120\n" +
 	"\bcanaries\x18\x04 \x03(\v2\x14.datum.policy.CanaryR\bcanaries\x12\x14\n" +
-	"\x05stage\x18\x05 \x01(\x05R\x05stage\"\xe8\x03\n" +
+	"\x05stage\x18\x05 \x01(\x05R\x05stage\x12\x1b\n" +
+	"\twaits_for\x18\x06 \x01(\tR\bwaitsFor\x12;\n" +
+	"\brestarts\x18\a \x01(\v2\x1f.datum.applications.ApplicationR\brestarts\"\xe8\x03\n" +
 	"\aVerdict\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x1a\n" +
 	"\baccepted\x18\x02 \x01(\x05R\baccepted\x127\n" +
@@ -756,27 +846,30 @@ var file_proto_rollout_proto_goTypes = []any{
 	(*Verdict)(nil),                    // 5: datum.policy.Verdict
 	(*Outcome)(nil),                    // 6: datum.policy.Outcome
 	(*Verdict_Group)(nil),              // 7: datum.policy.Verdict.Group
-	(*configpb.Wait)(nil),              // 8: datum.config.Wait
+	(*applicationspb.Health)(nil),      // 8: datum.applications.Health
 	(*applicationspb.Application)(nil), // 9: datum.applications.Application
+	(*configpb.Wait)(nil),              // 10: datum.config.Wait
 }
 var file_proto_rollout_proto_depIdxs = []int32{
 	1,  // 0: datum.policy.Rollout.strategy:type_name -> datum.policy.Strategy
 	0,  // 1: datum.policy.Canary.state:type_name -> datum.policy.Canary.State
-	3,  // 2: datum.policy.Progress.canaries:type_name -> datum.policy.Canary
-	7,  // 3: datum.policy.Verdict.restarts:type_name -> datum.policy.Verdict.Group
-	7,  // 4: datum.policy.Verdict.refused:type_name -> datum.policy.Verdict.Group
-	7,  // 5: datum.policy.Verdict.pending:type_name -> datum.policy.Verdict.Group
-	7,  // 6: datum.policy.Verdict.gone:type_name -> datum.policy.Verdict.Group
-	7,  // 7: datum.policy.Verdict.canaries:type_name -> datum.policy.Verdict.Group
-	8,  // 8: datum.policy.Outcome.wait:type_name -> datum.config.Wait
-	5,  // 9: datum.policy.Outcome.verdict:type_name -> datum.policy.Verdict
-	5,  // 10: datum.policy.Outcome.undo_verdict:type_name -> datum.policy.Verdict
-	9,  // 11: datum.policy.Verdict.Group.first:type_name -> datum.applications.Application
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	8,  // 2: datum.policy.Canary.before:type_name -> datum.applications.Health
+	3,  // 3: datum.policy.Progress.canaries:type_name -> datum.policy.Canary
+	9,  // 4: datum.policy.Progress.restarts:type_name -> datum.applications.Application
+	7,  // 5: datum.policy.Verdict.restarts:type_name -> datum.policy.Verdict.Group
+	7,  // 6: datum.policy.Verdict.refused:type_name -> datum.policy.Verdict.Group
+	7,  // 7: datum.policy.Verdict.pending:type_name -> datum.policy.Verdict.Group
+	7,  // 8: datum.policy.Verdict.gone:type_name -> datum.policy.Verdict.Group
+	7,  // 9: datum.policy.Verdict.canaries:type_name -> datum.policy.Verdict.Group
+	10, // 10: datum.policy.Outcome.wait:type_name -> datum.config.Wait
+	5,  // 11: datum.policy.Outcome.verdict:type_name -> datum.policy.Verdict
+	5,  // 12: datum.policy.Outcome.undo_verdict:type_name -> datum.policy.Verdict
+	9,  // 13: datum.policy.Verdict.Group.first:type_name -> datum.applications.Application
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_proto_rollout_proto_init() }

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/status.h"
+#include "common/verdicts.h"
+#include "server/features/applications/audience.h"
 #include "store/format/keys.h"
 
 namespace server {
@@ -28,6 +30,9 @@ size_t BytesOfDeparted(const ApplicationTable::Entry& entry) {
 bool IsSilent(const ApplicationTable::Entry& entry, base::TimePoint now) {
   return now - entry.heard_at > std::chrono::seconds(int{ReportRequest::SILENT_SECONDS_MAX});
 }
+
+// An application that waits for its first response has no keys yet, so only a rollout lists it.
+bool IsBeforeStart(const ReportRequest& report) { return report.starts() && report.rollout() == 0; }
 
 // A canary that has not reported its return may still use the values of an ended rollout.
 std::shared_ptr<const ApplicationTable::Entry> WithoutDoubtfulAcceptance(
@@ -179,8 +184,24 @@ bool ApplicationTable::MayLackDelete(const ListRequest& request,
   });
 }
 
-void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint now,
-                                    MemberApplications* list) const {
+// Sorts applications by the keys that a request names.
+struct ApplicationTable::Lister {
+  bool Wants(const Entry& entry) const {
+    return (request.with_ended_trials() || !IsBeforeStart(entry.application.report())) &&
+           (request.keys().empty() || audience.IsFollower(entry.application));
+  }
+  bool IsBystander(const Entry& entry) const {
+    const ReportRequest& report = entry.application.report();
+    return !request.keys().empty() && !audience.IsReader(entry.application) &&
+           (report.accepted_revision() != 0 || report.refused_revision() != 0);
+  }
+
+  const ListRequest& request;
+  const Audience audience{{request.keys().begin(), request.keys().end()}};
+};
+
+void ApplicationTable::ListDeparted(const ListRequest& request, const Lister& lister,
+                                    base::TimePoint now, MemberApplications* list) const {
   std::unique_lock lock(mutex_);
   const std::deque<Departure> departed = departed_;
   lock.unlock();
@@ -191,8 +212,9 @@ void ApplicationTable::ListDeparted(const ListRequest& request, base::TimePoint 
                                : entry->joined_at < request.connected_at() &&
                                      request.connected_at() <= left_at && !IsSilent(*entry, now);
     const auto concerns = [&](const std::string& prefix) { return Concerns(request, prefix); };
-    if (is_wanted && std::ranges::any_of(report.prefixes(), concerns))
-      *list->add_departed() = entry->application;
+    if (!is_wanted || !lister.Wants(*entry) || std::ranges::none_of(report.prefixes(), concerns))
+      continue;
+    (*list->add_departed() = entry->application).set_is_bystander(lister.IsBystander(*entry));
   }
 }
 
@@ -225,12 +247,14 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
   found.erase(std::unique(found.begin(), found.end()), found.end());
 
   MemberApplications list;
-  if (request.connected_at() > 0 || request.with_ended_trials()) ListDeparted(request, now, &list);
+  const Lister lister = {request};
+  if (request.connected_at() > 0 || request.with_ended_trials())
+    ListDeparted(request, lister, now, &list);
   size_t bytes = 0;
   for (auto& entry : found) {
     entry = WithoutDoubtfulAcceptance(std::move(entry), policy);
     const ReportRequest& report = entry->application.report();
-    if (IsSilent(*entry, now) ||
+    if (IsSilent(*entry, now) || !lister.Wants(*entry) ||
         !CheckPrefixes(store::Access(rights, entry->caller), report).ok()) {
       continue;
     }
@@ -243,6 +267,9 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
         auto* const listed = list.add_applications();
         *listed = entry->application;
         listed->set_may_lack_delete(MayLackDelete(request, report));
+        listed->set_is_bystander(lister.IsBystander(*entry));
+        if (request.with_ended_trials())
+          listed->set_connected_ms((now - entry->connected_at) / std::chrono::milliseconds(1));
         // A member of 0.3 would pass the names of these settings on to any caller.
         if (!request.guards_restarts()) HideRestartNames(listed->mutable_report());
         continue;
@@ -253,6 +280,9 @@ MemberApplications ApplicationTable::List(const ListRequest& request, const stor
       list.set_left_out(list.left_out() + 1);
     } else if (list.accepted_ids_size() < kAcceptedIdsMax) {
       list.add_accepted_ids(report.id());
+      MemberApplications::Acceptor& acceptor = *list.add_acceptors();
+      acceptor.set_owner(common::OwnerOf(entry->application.user()));
+      acceptor.set_is_bystander(lister.IsBystander(*entry));
       if (!report.needs_restart().empty()) list.add_restart_ids(report.id());
     }
   }
@@ -266,7 +296,7 @@ ApplicationTable::Counts ApplicationTable::Count(const LookUp& look_up,
       {"current", 0}, {"lagging", 0}, {"needs_restart", 0}, {"refusing", 0}, {"unknown", 0}};
   std::map<std::string, std::optional<int64_t>> changed_at;
   for (auto& [owner, entry] : All()) {
-    if (IsSilent(*entry, now)) continue;
+    if (IsSilent(*entry, now) || IsBeforeStart(entry->application.report())) continue;
     entry = WithoutDoubtfulAcceptance(std::move(entry), policy);
     const ReportRequest& report = entry->application.report();
     bool is_unknown = false;

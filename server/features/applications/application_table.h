@@ -65,6 +65,7 @@ class ApplicationTable {
     base::TimePoint heard_at;
     // The revision of the store at the application's first report.
     int64_t joined_at = 0;
+    base::TimePoint connected_at;
   };
   // The call on which an application sends its reports.
   using Owner = std::shared_ptr<rpc::Stream>;
@@ -89,6 +90,7 @@ class ApplicationTable {
   Counts Count(const LookUp& look_up, const store::PolicyState& policy, base::TimePoint now);
 
  private:
+  struct Lister;
   struct Departure {
     std::shared_ptr<const Entry> entry;
     int64_t left_at = 0;
@@ -106,8 +108,8 @@ class ApplicationTable {
   std::optional<int64_t> UpdateChangeOf(const std::string& prefix, const LookUp& look_up);
   bool MayLackDelete(const datum::applications::ListRequest& request,
                      const datum::applications::ReportRequest& report) const;
-  void ListDeparted(const datum::applications::ListRequest& request, base::TimePoint now,
-                    datum::applications::MemberApplications* list) const;
+  void ListDeparted(const datum::applications::ListRequest& request, const Lister& lister,
+                    base::TimePoint now, datum::applications::MemberApplications* list) const;
   std::vector<std::shared_ptr<const Entry>> Find(
       const datum::applications::ListRequest& request) const;
 

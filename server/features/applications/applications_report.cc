@@ -12,23 +12,26 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/utf8.h"
+#include "common/verdicts.h"
 #include "rpc/client_memory.h"
 #include "rpc/typed.h"
 #include "server/members/survey.h"
 #include "server/replica/errors.h"
 #include "store/history/reads.h"
+#include "store/members/cluster_record.h"
 
 namespace server {
 namespace {
 
 using datum::applications::Application;
+using datum::applications::Health;
 using datum::applications::ListRequest;
 using datum::applications::ListResponse;
 using datum::applications::MemberApplications;
 using datum::applications::ReportRequest;
 
 // The memory for two copies of an entry with the longest texts, and for its nodes in the table.
-constexpr size_t kApplicationBytes = 7 << 10;
+constexpr size_t kApplicationBytes = 8 << 10;
 constexpr size_t kFollowedPrefixBytes = 256;
 constexpr int kLabelsMax = 32;
 constexpr base::Duration kCountPause = std::chrono::seconds(2);
@@ -36,11 +39,17 @@ constexpr base::Duration kCountTimeMax = std::chrono::seconds(1);
 // How long listings name a removed member. Its applications need 5 s to move to another member.
 constexpr base::Duration kRemovedTime = std::chrono::seconds(7) + kCountPause;
 
+void TakeHealth(const Health& sent, Health* health) {
+  health->set_requests(sent.requests());
+  health->set_failed_requests(sent.failed_requests());
+  health->set_failing(ValidText(sent.failing()));
+}
+
 // The reports of one application.
 class ReportCall final : public rpc::StreamHandler {
  public:
   ReportCall(std::shared_ptr<rpc::Stream> stream, const Gate* gate, const State* state,
-             std::shared_ptr<ApplicationTable> table, std::function<void()> on_joined)
+             std::shared_ptr<ApplicationTable> table, std::function<void(bool waits)> on_joined)
       : stream_(std::move(stream)),
         gate_(gate),
         state_(state),
@@ -78,8 +87,9 @@ class ReportCall final : public rpc::StreamHandler {
     RETURN_IF_ERROR(TakeTrial(sent, report));
     entry_.heard_at = gate_->Now();
     table_->Set(stream_, entry_);
-    if (is_first) stream_->Write("");
-    if (is_first && sent.rollout() != 0) on_joined_();
+    // Trials answers an application that starts.
+    if (is_first && !sent.starts()) stream_->Write("");
+    if (is_first) on_joined_(/*waits=*/sent.starts() || sent.rollout() != 0);
     return absl::OkStatus();
   }
 
@@ -100,6 +110,10 @@ class ReportCall final : public rpc::StreamHandler {
     report->set_tried_ms(sent.tried_ms());
     report->set_trial_failure(base::AsUtf8(sent.trial_failure(), ReportRequest::REFUSAL_BYTES_MAX));
     report->set_stops(sent.stops());
+    report->set_starts(sent.starts());
+    report->clear_before();
+    if (sent.has_before()) TakeHealth(sent.before(), report->mutable_before());
+    if (sent.has_during()) TakeHealth(sent.during(), report->mutable_during());
     memory_.Set(fixed_bytes_ +
                 2 * (label_bytes + sizeof(std::string) * sent.labels_size() +
                      sizeof(uint32_t) * report->read_keys_size() + report->trial_failure().size()));
@@ -119,6 +133,7 @@ class ReportCall final : public rpc::StreamHandler {
     fixed_bytes_ = kApplicationBytes + count * kFollowedPrefixBytes + 3 * bytes;
     RETURN_IF_ERROR(memory_.TrySet(fixed_bytes_));
     entry_.joined_at = state_->revision();
+    entry_.connected_at = gate_->Now();
     ReportRequest* const report = entry_.application.mutable_report();
     report->set_id(sent.id());
     report->set_name(base::AsUtf8(sent.name(), ReportRequest::NAME_BYTES_MAX));
@@ -144,7 +159,7 @@ class ReportCall final : public rpc::StreamHandler {
   const Gate* const gate_;
   const State* const state_;
   const std::shared_ptr<ApplicationTable> table_;
-  const std::function<void()> on_joined_;
+  const std::function<void(bool waits)> on_joined_;
   size_t fixed_bytes_ = 0;
   rpc::MemoryClaim memory_;
   ApplicationTable::Entry entry_;
@@ -209,15 +224,36 @@ ApplicationsReport::ApplicationsReport(const Survey::Parts& parts, const Gate* g
       survey_(parts, "applications", "/datum.Peer/ApplicationsReport",
               std::bind_front(&ApplicationsReport::ListOwn, this)) {
   OnInstalled();
-  registry->AddStream(kReportMethod, [this](std::shared_ptr<rpc::Stream> stream) {
-    return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_,
-                                        [this] { trials_.Wake(); });
+  const auto on_joined = [this](bool waits) {
+    waits ? trials_.Wake() : trials_.KeepAwake();
+    counter_.KeepAwake();
+  };
+  registry->AddStream(kReportMethod, [this, on_joined](std::shared_ptr<rpc::Stream> stream) {
+    return std::make_unique<ReportCall>(std::move(stream), gate_, state_, table_, on_joined);
   });
   registry->AddUnary(kApplicationsMethod, rpc::TypedUnary<ListRequest>(
                                               std::bind_front(&ApplicationsReport::Serve, this)));
 }
 
-void ApplicationsReport::EndReports() const {
+void ApplicationsReport::Start() {
+  counter_.Repeat("reports", [this] { return Recount(); }, base::Worker::kUntilWoken);
+  trials_.Start();
+}
+
+void ApplicationsReport::OnCommit(std::span<const store::WriteOperation> batch) {
+  table_->OnCommit(batch, state_->revision());
+  if (std::ranges::any_of(batch, store::IsMemberRecord)) NoteMembers();
+}
+
+void ApplicationsReport::OnInstalled() {
+  table_->OnInstalled(state_->revision());
+  NoteMembers();
+}
+
+void ApplicationsReport::Stop() {
+  counter_.Stop();
+  trials_.Stop();
+  counter_.Join();
   for (const auto& [stream, entry] : table_->All()) stream->Abort(ErrorStatus(WireError::kStopped));
 }
 
@@ -233,11 +269,8 @@ base::Duration ApplicationsReport::Recount() {
   };
   ApplicationTable::Counts counts =
       table_->Count(look_up, *state_->PartOfView(&store::View::policy), began);
-  const auto members = state_->membership().members;
+  if (!table_->All().empty()) counter_.KeepAwake();
   const std::lock_guard lock(mutex_);
-  for (const auto& [id, member] : members) members_seen_at_[id] = began;
-  std::erase_if(members_seen_at_,
-                [&](const auto& seen) { return began - seen.second > kRemovedTime; });
   counts_ = std::move(counts);
   return kCountPause + 20 * (gate_->Now() - began);
 }
@@ -247,12 +280,21 @@ ApplicationTable::Counts ApplicationsReport::counts() const {
   return counts_;
 }
 
-std::vector<uint64_t> ApplicationsReport::JustRemoved() const {
+void ApplicationsReport::NoteMembers() {
   const auto members = state_->membership().members;
+  const base::TimePoint now = gate_->Now();
+  const std::lock_guard lock(mutex_);
+  std::erase_if(removed_at_, [&](const auto& each) { return each.second < now - kRemovedTime; });
+  for (auto& [id, at] : removed_at_) at = std::min(at, now);
+  for (const auto& [id, member] : members) removed_at_[id] = base::kForever;
+}
+
+std::vector<uint64_t> ApplicationsReport::JustRemoved() const {
+  const base::TimePoint now = gate_->Now();
   const std::lock_guard lock(mutex_);
   std::vector<uint64_t> removed;
-  for (const auto& [id, seen_at] : members_seen_at_) {
-    if (!members.contains(id)) removed.push_back(id);
+  for (const auto& [id, at] : removed_at_) {
+    if (at != base::kForever && at >= now - kRemovedTime) removed.push_back(id);
   }
   return removed;
 }
@@ -267,6 +309,11 @@ void ApplicationsReport::Serve(const rpc::Call& call, ListRequest request,
   request.clear_connected_at();
   request.clear_with_ended_trials();
   request.set_guards_restarts(true);
+  std::vector<std::string> keys(request.keys().begin(), request.keys().end());
+  // The caller must not learn who reads a key outside the range, on which it may lack the right.
+  std::erase_if(
+      keys, [&](const std::string& key) { return key < request.key() || !Concerns(request, key); });
+  common::AskAbout(keys, &request);
   survey_.AskForReader(
       gate_, call, request.key(), request.range_end(), request.SerializeAsString(),
       [this, request](auto& all, auto& access) {

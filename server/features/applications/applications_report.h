@@ -13,6 +13,7 @@
 #include <mutex>
 #include <vector>
 
+#include "base/worker.h"
 #include "proto/applications.pb.h"
 #include "rpc/handler.h"
 #include "server/features/applications/application_table.h"
@@ -52,16 +53,14 @@ class ApplicationsReport {
   ApplicationsReport(const Survey::Parts& parts, const Gate* gate, MethodRegistry* registry);
 
   Survey& survey() { return survey_; }
-  // Aborts the Report calls, which would delay the stop of the server.
-  void EndReports() const;
-  // Counts the applications again, and returns the pause until the next call. It reads the disk.
-  base::Duration Recount();
+  // Counts the applications and sends them their trials, while there are any.
+  void Start();
+  // Also aborts the Report calls, which would delay the stop of the server.
+  void Stop();
   ApplicationTable::Counts counts() const;
   // The apply thread calls these two.
-  void OnCommit(std::span<const store::WriteOperation> batch) {
-    table_->OnCommit(batch, state_->revision());
-  }
-  void OnInstalled() { table_->OnInstalled(state_->revision()); }
+  void OnCommit(std::span<const store::WriteOperation> batch);
+  void OnInstalled();
   Trials& trials() { return trials_; }
 
   // For a survey with a ListRequest: ListOwn answers for this member, and Join combines the
@@ -72,6 +71,9 @@ class ApplicationsReport {
  private:
   void Serve(const rpc::Call& call, datum::applications::ListRequest request,
              const rpc::UnaryDone& done);
+  // Counts the applications again, and returns the pause until the next call. It reads the disk.
+  base::Duration Recount();
+  void NoteMembers();
   std::vector<uint64_t> JustRemoved() const;
 
   const State* const state_;
@@ -83,7 +85,9 @@ class ApplicationsReport {
   mutable std::mutex mutex_;
   // Guarded by mutex_.
   ApplicationTable::Counts counts_;
-  std::map<uint64_t, base::TimePoint> members_seen_at_;
+  // base::kForever for a present member.
+  std::map<uint64_t, base::TimePoint> removed_at_;
+  base::Worker counter_;
 };
 
 }  // namespace server

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "absl/hash/hash.h"
+#include "absl/strings/ascii.h"
 #include "base/crc32c.h"
 #include "store/format/errors.h"
 #include "store/policy/rollout_moves.h"
@@ -16,19 +17,26 @@ namespace {
 
 constexpr int kUntriedProgramsMax = 256;
 
-std::map<std::string_view, int> CountCandidatesByProgram(const Audience::Reports& reports) {
+std::string_view ProgramIn(const Audience::Application* one) {
+  return ProgramOf(one->report().name());
+}
+
+std::map<std::string_view, int> CountByProgram(const Audience::Applications& all) {
   std::map<std::string_view, int> counts;
-  for (const Audience::Report* one : reports) {
-    // Such an application cannot try the change, but will take it as its first values.
-    const bool has_no_values = one->accepted_revision() == 0 && one->refused_revision() != 0;
-    counts[ProgramOf(one->name())] += one->tries() || has_no_values ? 1 : 0;
-  }
+  for (const auto* one : all) counts[ProgramIn(one)] += one->report().tries() ? 1 : 0;
   return counts;
 }
 
 }  // namespace
 
-std::string_view ProgramOf(std::string_view name) { return name.substr(0, name.find('@')); }
+// A seat has only the first 64 bytes of a name.
+std::string_view ProgramOf(std::string_view name) {
+  const std::string_view program = name.substr(0, name.find('@'));
+  // A deployment changes the version in the name of a jar.
+  const size_t dash = program.rfind('-', program.find('.'));
+  const bool has_version = program.ends_with(".jar") && absl::ascii_isdigit(program[dash + 1]);
+  return program.substr(0, std::min<size_t>(has_version ? dash : program.npos, 56));
+}
 
 Audience::Audience(std::vector<std::string> keys) : keys_(std::move(keys)) {
   std::ranges::sort(keys_);
@@ -36,14 +44,16 @@ Audience::Audience(std::vector<std::string> keys) : keys_(std::move(keys)) {
   std::ranges::sort(by_checksum_);
 }
 
-Audience::Spans Audience::KeysOf(const Report& report) const {
+Audience::Spans Audience::KeysOf(const Application& one, bool only_read) const {
+  const auto& report = one.report();
   Spans spans;
   for (const std::string& prefix : report.prefixes()) {
     const auto has_prefix = [&](const std::string& key) { return key.starts_with(prefix); };
     const auto first = std::ranges::lower_bound(keys_, prefix);
     const auto end = std::partition_point(first, keys_.end(), has_prefix);
     if (first == end) continue;
-    if (report.read_keys().empty()) spans.emplace_back(first - keys_.begin(), end - keys_.begin());
+    if (!only_read || report.read_keys().empty())
+      spans.emplace_back(first - keys_.begin(), end - keys_.begin());
     for (const uint32_t checksum : report.read_keys()) {
       for (auto each = std::ranges::lower_bound(by_checksum_, std::pair(checksum, 0U));
            each != by_checksum_.end() && each->first == checksum; ++each) {
@@ -54,32 +64,36 @@ Audience::Spans Audience::KeysOf(const Report& report) const {
   return spans;
 }
 
-bool Audience::RemoveKeysReadBy(const Report& report, std::set<size_t>* untried) const {
+bool Audience::RemoveKeysReadBy(const Application& one, std::set<size_t>* untried) const {
   const size_t before = untried->size();
   if (before == 0) return false;
-  for (const auto& [first, end] : KeysOf(report))
+  for (const auto& [first, end] : KeysOf(one, true))
     untried->erase(untried->lower_bound(first), untried->lower_bound(end));
   return untried->size() < before;
 }
 
-std::set<size_t> Audience::UntriedKeys(const Reports& canaries) const {
+std::set<size_t> Audience::UntriedKeys(const Applications& canaries) const {
   std::set<size_t> untried;
   for (size_t i = 0; i < keys_.size(); ++i) untried.insert(untried.end(), i);
-  for (const Report* canary : canaries) RemoveKeysReadBy(*canary, &untried);
+  for (const Application* canary : canaries) RemoveKeysReadBy(*canary, &untried);
   return untried;
 }
 
-Audience::Untried Audience::FindUntried(const Untried& earlier, const Reports& all,
-                                        const Reports& canaries) const {
+Audience::Untried Audience::FindUntried(const Untried& earlier, const Applications& all,
+                                        const Applications& canaries, int64_t lone_ms) const {
   Untried untried;
-  auto known = CountCandidatesByProgram(canaries);
+  auto known = CountByProgram(canaries);
   const auto add = [&](std::string_view program) {
     if (untried.programs_size() < kUntriedProgramsMax && known.emplace(program, 0).second)
       untried.add_programs(std::string(program));
   };
   std::ranges::for_each(earlier.programs(), add);
-  for (const auto& [program, count] : CountCandidatesByProgram(all)) {
-    if (count > 1) add(program);
+  const auto sizes = CountByProgram(all);
+  for (const Application* one : all) {
+    // A lone process may be a job that ends before it has baked. Without "@", each instance of a
+    // program may have a name of its own.
+    const bool lasts = one->connected_ms() >= lone_ms && one->report().name() != ProgramIn(one);
+    if (sizes.at(ProgramIn(one)) > (lasts ? 0 : 1)) add(ProgramIn(one));
   }
   std::set<size_t> unread = UntriedKeys(all);
   for (const uint32_t key : earlier.keys()) unread.erase(key);
@@ -99,57 +113,67 @@ std::string Audience::LackOf(const Untried& untried) const {
          ", but other applications do";
 }
 
-Audience::Reports Audience::Order(Reports others, const Reports& canaries) const {
+Audience::Applications Audience::Order(Applications others, const Applications& canaries) const {
   // Applications in trouble would fail or delay a good change, so they come last. A former canary
   // keeps its rank, so that a retry of a bad value reaches no other instance.
-  const auto has_trouble = [](const Report* one) {
-    return one->refused_revision() != 0 || !one->needs_restart().empty();
+  const auto has_trouble = [](const Application* one) {
+    const auto& report = one->report();
+    return report.refused_revision() != 0 || !report.needs_restart().empty() ||
+           !report.before().failing().empty();
   };
-  // Programs with one instance come later, because FindUntried requires no canary of them.
-  const auto sizes = CountCandidatesByProgram(others);
-  std::ranges::sort(others, {}, [&](const Report* one) {
-    return std::tuple(has_trouble(one), sizes.at(ProgramOf(one->name())) < 2, one->id());
+  // Programs with one instance come later, because each may be a job that is about to end.
+  const auto sizes = CountByProgram(others);
+  std::ranges::sort(others, {}, [&](const Application* one) {
+    return std::tuple(has_trouble(one), sizes.at(ProgramIn(one)) < 2, one->report().id());
   });
-  auto chosen = CountCandidatesByProgram(canaries);
+  auto chosen = CountByProgram(canaries);
   std::set<size_t> untried = UntriedKeys(canaries);
-  std::map<const Report*, std::tuple<bool, bool, double>> ranks;
+  std::map<const Application*, std::tuple<bool, bool, bool, double>> ranks;
   auto totals = chosen;
-  for (const Report* one : others) ++totals[ProgramOf(one->name())];
-  for (const Report* one : others) {
+  for (const Application* one : others) ++totals[ProgramIn(one)];
+  for (const Application* one : others) {
     // Rank by the share of its program, so that a stage does not take all of a small program.
-    const std::string_view program = ProgramOf(one->name());
-    ranks[one] = {!RemoveKeysReadBy(*one, &untried), has_trouble(one),
+    const std::string_view program = ProgramIn(one);
+    ranks[one] = {!RemoveKeysReadBy(*one, &untried), has_trouble(one), totals[program] < 2,
                   static_cast<double>(chosen[program]++) / totals[program]};
   }
-  std::ranges::stable_sort(others, {}, [&](const Report* one) { return ranks[one]; });
+  std::ranges::stable_sort(others, {}, [&](const Application* one) { return ranks[one]; });
   return others;
 }
 
-const Audience::Report* FindStarting(const Audience::Reports& all,
-                                     const Audience::Reports& canaries) {
-  const auto tried = CountCandidatesByProgram(canaries);
-  const auto found = std::ranges::find_if(all, [&](const Audience::Report* one) {
-    return !one->tries() && one->accepted_revision() == 0 && one->refused_revision() == 0 &&
-           !tried.contains(ProgramOf(one->name()));
-  });
-  return found == all.end() ? nullptr : *found;
+Audience::Applications Audience::Cover(const Applications& ordered, const Applications& canaries,
+                                       const Untried& untried) const {
+  std::set<std::string_view> programs(untried.programs().begin(), untried.programs().end());
+  auto sizes = CountByProgram(canaries);
+  for (const Application* one : canaries) {
+    // A canary that was unhealthy before shows little, so its program gets a second one.
+    if (sizes[ProgramIn(one)] == 1 && !one->report().before().failing().empty())
+      programs.insert(ProgramIn(one));
+  }
+  std::set<size_t> keys = UntriedKeys(canaries);
+  Applications added;
+  for (const Application* one : ordered) {
+    const bool covers_program = programs.erase(ProgramIn(one)) > 0;
+    if (RemoveKeysReadBy(*one, &keys) || covers_program) added.push_back(one);
+  }
+  return added;
 }
 
-Audience::Reports FirstWithTheirProcesses(const Audience::Reports& ordered, size_t count,
-                                          const Audience::Reports& canaries) {
+Audience::Applications FirstWithTheirProcesses(const Audience::Applications& ordered, size_t count,
+                                               const Audience::Applications& canaries) {
   // The sets hold hashes, because thousands of applications may each read hundreds of keys.
   std::map<uint64_t, std::set<size_t>> reads_by_process;
-  const auto add = [&](const Audience::Report* one) {
-    const size_t reads =
-        absl::HashOf(std::set<std::string_view>(one->prefixes().begin(), one->prefixes().end()),
-                     std::set<uint32_t>(one->read_keys().begin(), one->read_keys().end()));
-    return reads_by_process[store::ProcessOf(one->id())].insert(reads).second;
+  const auto add = [&](const Audience::Application* one) {
+    const auto& [prefixes, keys] = std::tie(one->report().prefixes(), one->report().read_keys());
+    const size_t reads = absl::HashOf(std::set<std::string_view>(prefixes.begin(), prefixes.end()),
+                                      std::set<uint32_t>(keys.begin(), keys.end()));
+    return reads_by_process[store::ProcessOf(one->report().id())].insert(reads).second;
   };
   std::ranges::for_each(canaries, add);
-  Audience::Reports chosen;
-  for (const Audience::Report* one : ordered) {
+  Audience::Applications chosen;
+  for (const Audience::Application* one : ordered) {
     const bool is_first = chosen.size() < count;
-    if (!is_first && !reads_by_process.contains(store::ProcessOf(one->id()))) continue;
+    if (!is_first && !reads_by_process.contains(store::ProcessOf(one->report().id()))) continue;
     if (add(one) || is_first) chosen.push_back(one);
   }
   return chosen;

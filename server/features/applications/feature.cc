@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
-#include "base/worker.h"
 #include "server/features/applications/applications_report.h"
 #include "server/features/applications/rollout_reads.h"
 #include "server/features/applications/rollout_runner.h"
@@ -26,9 +26,11 @@ class ApplicationsFeature final : public Feature {
         runner_(member->SurveyParts(), &calls->gate, &applications_, links.check_rollout,
                 std::bind_front(&ClientCalls::AuditApply, calls)),
         rollouts_(member->SurveyParts(), &calls->gate, &reads_, &runner_, &calls->registry) {
-    const auto on_commit = [this](std::span<const store::WriteOperation> batch) {
+    const auto on_commit = [this,
+                            state = &member->state](std::span<const store::WriteOperation> batch) {
       applications_.OnCommit(batch);
-      if (std::ranges::any_of(batch, IsPolicyRecord)) Wake();
+      const raft::Term term = state->applied_term();
+      if (std::exchange(term_, term) != term || std::ranges::any_of(batch, IsPolicyRecord)) Wake();
     };
     const auto on_installed = [this] {
       applications_.OnInstalled();
@@ -38,26 +40,22 @@ class ApplicationsFeature final : public Feature {
   }
 
   void Start() override {
-    counter_.Repeat("reports", [this] { return applications_.Recount(); });
-    applications_.trials().Start();
+    applications_.Start();
     runner_.Start();
   }
 
   void BeginStop() override {
-    counter_.Stop();
     runner_.Stop();
-    applications_.trials().Stop();
-    applications_.EndReports();
+    applications_.Stop();
     for (Survey* survey : Surveys()) survey->BeginStop();
   }
 
   void FinishStop() override {
-    counter_.Join();
     for (Survey* survey : Surveys()) survey->FinishStop();
   }
 
   void WriteMetrics(MetricsPage* page) const override {
-    WriteApplicationMetrics(applications_.counts(), page);
+    WriteApplicationMetrics(applications_.counts(), runner_.progress(), page);
   }
 
  private:
@@ -74,7 +72,8 @@ class ApplicationsFeature final : public Feature {
   ApplicationsReport applications_;
   RolloutRunner runner_;
   RolloutReads rollouts_;
-  base::Worker counter_;
+  // The term of the last commit.
+  raft::Term term_;
 };
 
 }  // namespace
@@ -85,13 +84,23 @@ std::unique_ptr<Feature> MakeApplicationsFeature(const FeatureHost& host,
                                                host.services->large_reads(), links);
 }
 
-void WriteApplicationMetrics(const std::map<std::string, int64_t>& counts, MetricsPage* page) {
+void WriteApplicationMetrics(const std::map<std::string, int64_t>& counts,
+                             const std::map<int64_t, datum::policy::Progress>& rollouts,
+                             MetricsPage* page) {
   MetricsPage::Metric applications = page->Gauge(
       "datum_applications",
       "The applications that report to this member, by their `state`: current, lagging, "
       "needs_restart, refusing or unknown.");
   for (const auto& [state, count] : counts)
     applications.Add(static_cast<double>(count), {{"state", state}});
+  MetricsPage::Metric waiting = page->Gauge(
+      "datum_waiting_rollouts",
+      "On the leader: the rollouts that wait, by their `reason`: applications, canary, restart, "
+      "rollout, space or user.");
+  for (const char* reason : {"applications", "canary", "restart", "rollout", "space", "user"}) {
+    const auto waits = [&](const auto& each) { return each.second.waits_for() == reason; };
+    waiting.Add(static_cast<double>(std::ranges::count_if(rollouts, waits)), {{"reason", reason}});
+  }
 }
 
 }  // namespace server

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 
+#include "proto/rollout.pb.h"
 #include "server/features/links.h"
 #include "server/parts/feature.h"
 
@@ -17,6 +18,8 @@ std::unique_ptr<Feature> MakeApplicationsFeature(const FeatureHost& host,
                                                  const FeatureLinks& links);
 
 // `counts` has the number of applications in each state.
-void WriteApplicationMetrics(const std::map<std::string, int64_t>& counts, MetricsPage* page);
+void WriteApplicationMetrics(const std::map<std::string, int64_t>& counts,
+                             const std::map<int64_t, datum::policy::Progress>& rollouts,
+                             MetricsPage* page);
 
 }  // namespace server

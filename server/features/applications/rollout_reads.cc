@@ -77,8 +77,8 @@ void TellProgress(const RolloutRunner* runner, const std::string& question,
                   const rpc::UnaryDone& done) {
   const absl::StatusOr<ShowRequest> request = rpc::Decode<ShowRequest>(question);
   ProgressResponse response;
-  if (auto progress = request.ok() ? runner->ProgressOf(request->id()) : std::nullopt)
-    *response.mutable_progress() = *std::move(progress);
+  if (auto own = runner->progress().extract(request.ok() ? request->id() : 0))
+    *response.mutable_progress() = std::move(own.mapped());
   rpc::Reply(done, request.status(), response);
 }
 
@@ -86,28 +86,31 @@ void TellProgress(const RolloutRunner* runner, const std::string& question,
 
 RolloutReads::RolloutReads(const Survey::Parts& parts, const Gate* gate, const ViewReads* reads,
                            const RolloutRunner* runner, MethodRegistry* registry)
-    : survey_(parts, "progress", "/datum.Peer/RolloutReport",
+    : state_(*parts.state),
+      survey_(parts, "progress", "/datum.Peer/RolloutReport",
               std::bind_front(TellProgress, runner)) {
   const auto any = [](auto*) { return absl::OkStatus(); };
   registry->AddUnary(kOutcomeMethod, reads->Handler<OutcomeRequest, OutcomeResponse>(
                                          any, std::bind_front(ReadOutcome, gate)));
   const rpc::UnaryHandler read =
       reads->Handler<ShowRequest, ProgressResponse>(any, std::bind_front(ReadRollout, gate));
-  registry->AddUnary(kProgressMethod,
-                     [this, read](const rpc::Call& call, std::string request, rpc::UnaryDone done) {
-                       read(call, std::move(request),
-                            std::bind_front(&RolloutReads::AddProgress, this, std::move(done)));
-                     });
+  registry->AddUnary(kProgressMethod, [this, gate, read](const rpc::Call& call, std::string request,
+                                                         rpc::UnaryDone done) {
+    read(call, std::move(request),
+         std::bind_front(&RolloutReads::AddProgress, this,
+                         gate->CallerOf(call).value_or(store::Caller()), std::move(done)));
+  });
 }
 
-void RolloutReads::AddProgress(const rpc::UnaryDone& done, const absl::Status& status,
-                               const std::string& answer) {
+void RolloutReads::AddProgress(const store::Caller& caller, const rpc::UnaryDone& done,
+                               const absl::Status& status, const std::string& answer) {
   ProgressResponse stored;
   if (!status.ok() || !rpc::Parse(answer, &stored) || !store::IsRolling(stored.proposal()))
     return done(status, answer);
   ShowRequest question;
   question.set_id(stored.proposal().id());
-  const auto combine = [stored](const std::vector<Survey::Reply>& replies) {
+  const auto combine = [stored, caller,
+                        rights = state_.auth()](const std::vector<Survey::Reply>& replies) {
     ProgressResponse whole = stored;
     for (const Survey::Reply& reply : replies) {
       ProgressResponse part;
@@ -115,6 +118,9 @@ void RolloutReads::AddProgress(const rpc::UnaryDone& done, const absl::Status& s
       if (part.has_progress() && part.progress().stage() == stored.proposal().rollout().stage())
         *whole.mutable_progress() = part.progress();
     }
+    if (whole.progress().has_restarts())
+      HideUnreadable({}, store::Access(*rights, caller),
+                     whole.mutable_progress()->mutable_restarts());
     return whole.SerializeAsString();
   };
   survey_.Ask(question.SerializeAsString(), combine, done);

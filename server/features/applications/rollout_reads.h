@@ -43,9 +43,10 @@ class RolloutReads {
   Survey& survey() { return survey_; }
 
  private:
-  void AddProgress(const rpc::UnaryDone& done, const absl::Status& status,
-                   const std::string& answer);
+  void AddProgress(const store::Caller& caller, const rpc::UnaryDone& done,
+                   const absl::Status& status, const std::string& answer);
 
+  const State& state_;
   Survey survey_;
 };
 

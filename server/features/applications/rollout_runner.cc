@@ -13,9 +13,9 @@
 #include "common/verdicts.h"
 #include "glog/logging.h"
 #include "rpc/typed.h"
-#include "server/features/applications/rollout_driver.h"
 #include "server/features/configuration/edits.h"
 #include "server/replica/ancestry_change.h"
+#include "store/format/keys.h"
 #include "store/policy/refusal.h"
 #include "store/policy/review.h"
 
@@ -43,32 +43,47 @@ absl::StatusOr<std::vector<std::string>> KeysOfJob(const store::View& view, int6
 
 }  // namespace
 
+absl::StatusOr<RolloutDriver::Neighbours> NeighboursOf(const store::View& view,
+                                                       const store::ProposalRecord& record,
+                                                       const std::vector<std::string>& keys) {
+  constexpr size_t kNeighboursMax = 1000;
+  const store::KeySpace names = view.keys().WithoutValues();
+  for (const std::string& key : keys) {
+    ASSIGN_OR_RETURN(const bool exists, names.Get(key, store::kNewest, [](const auto&) {}));
+    if (exists) return std::nullopt;
+  }
+  // By the length of their folder. Other programs may share the keys of a higher one.
+  std::map<size_t, std::vector<std::string>> found = {{0, {}}};
+  const auto visit = [&](std::string_view stored, const store::Datum&) {
+    const std::string_view folder = stored.substr(0, stored.rfind('/') + 1);
+    const auto next = std::ranges::lower_bound(keys, folder);
+    if (next == keys.end() || !next->starts_with(folder)) return true;
+    found[folder.size()].emplace_back(stored);
+    return found[folder.size()].size() < kNeighboursMax;
+  };
+  // `put` names no prefix, so the look begins at the top folder.
+  const std::string& common = record.proposal().common_prefix();
+  const std::string prefix =
+      record.prefix().ends_with('/') ? record.prefix() : common.substr(0, common.find('/', 1) + 1);
+  RETURN_IF_ERROR(names.Scan({prefix, store::EndOfPrefix(prefix)}, store::kNewest, visit));
+  return found.rbegin()->second;
+}
+
 // One running rollout, or one wait.
 struct RolloutRunner::Job {
   // `revision` is the write or undo that a wait is about, and 0 for a rollout. Requires: a key.
-  Job(int64_t plan, int64_t revision, std::vector<std::string> keys, base::TimePoint now,
-      bool inherited)
-      : id(plan), is_inherited(inherited), began(now), listed_at(now) {
+  Job(int64_t plan, int64_t revision, const std::vector<std::string>& keys, base::TimePoint now)
+      : id(plan), began(now), listed_at(now) {
     question.set_key(keys.front());
     question.set_range_end(keys.back() + '\0');
+    common::AskAbout(keys, &question);
     question.set_guards_restarts(true);
     question.set_revision(revision);
-    if (revision == 0) {
-      question.set_with_ended_trials(true);
-      driver = std::make_unique<RolloutDriver>(std::move(keys));
-      if (is_inherited) driver->NoteFault();
-      return;
-    }
-    question.set_connected_at(store::PlanOfWait(plan));
-    common::Verdicts::Keys needed;
-    needed.reserve(keys.size());
-    for (std::string& key : keys) needed.emplace_back(std::move(key), revision);
-    verdicts = std::make_unique<common::Verdicts>(std::move(needed), revision, now);
+    question.set_with_ended_trials(revision == 0);
+    if (revision != 0) question.set_connected_at(store::PlanOfWait(plan));
   }
 
   const int64_t id;
-  // The rollout or wait has begun under an earlier leader.
-  const bool is_inherited;
   const base::TimePoint began;
   datum::applications::ListRequest question;
   // A rollout has the driver, and a wait has the verdicts.
@@ -97,22 +112,43 @@ RolloutRunner::RolloutRunner(const Survey::Parts& parts, const Gate* gate,
               std::bind_front(&ApplicationsReport::ListOwn, applications)) {}
 
 void RolloutRunner::Start() {
-  thread_.Start("rollouts", [this] {
-    while (!events_.closed()) {
-      for (const auto& event : events_.TakeNow()) event();
-      events_.Wait(Step());
-    }
-  });
+  const auto step = [this] {
+    for (const auto& event : events_.TakeNow()) event();
+    const base::TimePoint due = Step();
+    // A leader behind a fence has no jobs, and gets them without a commit of its own.
+    if (!jobs_.empty() || !gate_.CheckInCharge().ok()) worker_.KeepAwake();
+    return due - gate_.Now();
+  };
+  worker_.Repeat("rollouts", step, base::Worker::kUntilWoken);
 }
 
 void RolloutRunner::Stop() {
   events_.Close();
-  thread_.Join();
+  worker_.Stop();
+  worker_.Join();
 }
 
-std::optional<datum::policy::Progress> RolloutRunner::ProgressOf(int64_t id) const {
-  const std::lock_guard lock(mutex_);
-  return progress_.contains(id) ? std::optional(progress_.at(id)) : std::nullopt;
+void RolloutRunner::Post(std::function<void()> event) {
+  events_.Push(std::move(event));
+  Wake();
+}
+
+absl::Status RolloutRunner::Prepare(const store::View& view, std::vector<std::string> keys,
+                                    Job* job) const {
+  if (const store::ProposalRecord* const record = view.policy->FindProposal(job->id)) {
+    ASSIGN_OR_RETURN(const auto neighbours, NeighboursOf(view, *record, keys));
+    job->driver = std::make_unique<RolloutDriver>(std::move(keys), neighbours);
+    if (!has_caught_up_) job->driver->NoteFault();
+    return absl::OkStatus();
+  }
+  const int64_t revision = job->question.revision();
+  common::Verdicts::Keys needed;
+  for (std::string& key : keys) needed.emplace_back(std::move(key), revision);
+  job->verdicts = std::make_unique<common::Verdicts>(std::move(needed), revision, job->began);
+  const store::WaitRecord& wait = *view.policy->FindWait(job->question.connected_at());
+  const int expected = std::max(wait.expected(), wait.outcome().wait().expected());
+  job->verdicts->Expect(wait.outcome().has_verdict() ? 0 : expected, !has_caught_up_);
+  return absl::OkStatus();
 }
 
 absl::Status RolloutRunner::FindJobs(const store::View& view) {
@@ -123,7 +159,8 @@ absl::Status RolloutRunner::FindJobs(const store::View& view) {
     if (job == nullptr || job->question.revision() != revision) {
       ASSIGN_OR_RETURN(auto keys, KeysOfJob(view, id));
       if (keys.empty()) return absl::OkStatus();
-      job = std::make_shared<Job>(id, revision, std::move(keys), gate_.Now(), !has_caught_up_);
+      job = std::make_shared<Job>(id, revision, keys, gate_.Now());
+      RETURN_IF_ERROR(Prepare(view, std::move(keys), job.get()));
     }
     if (!job->is_busy && std::exchange(job->edition, edition) != edition) job->due_at = {};
     jobs_[id] = job;
@@ -173,8 +210,7 @@ base::TimePoint RolloutRunner::Step() {
 void RolloutRunner::Ask(const JobRef& job) {
   job->is_busy = true;
   const auto take = [this, job](const absl::Status& status, std::string answer) {
-    events_.Push(
-        [this, job, status, answer = std::move(answer)] { TakeListing(job, status, answer); });
+    Post([this, job, status, answer = std::move(answer)] { TakeListing(job, status, answer); });
   };
   const auto ask_all = [this, job, take] {
     survey_.Ask(
@@ -185,7 +221,7 @@ void RolloutRunner::Ask(const JobRef& job) {
                             [this, take, ask_all](raft::ReadOutcome outcome) {
                               if (outcome != raft::ReadOutcome::kReady)
                                 return take(absl::UnavailableError("no quorum"), "");
-                              events_.Push(ask_all);
+                              Post(ask_all);
                             });
 }
 
@@ -232,8 +268,9 @@ absl::Status RolloutRunner::Drive(const store::View& view, const ListResponse& l
     command->mutable_policy()->mutable_step()->set_id(job->id);
     return absl::OkStatus();
   }
-  auto step = job->driver->Decide(*record, store::CanariesOf(*view.policy), listing,
-                                  gate_.Now() - job->listed_at);
+  auto step =
+      job->driver->Decide(*record, store::Canaries(*view.policy), listing,
+                          gate_.Now() - job->listed_at, view.format >= store::kFormatOfSeats);
   datum::policy::Progress progress = job->driver->progress();
   if (step.has_value() && step->write()) {
     if (job->refusal.ok() || gate_.Now() >= job->writes_from) {
@@ -247,6 +284,7 @@ absl::Status RolloutRunner::Drive(const store::View& view, const ListResponse& l
           base::AsUtf8(std::string(job->refusal.message()), store::kMessageBytesMax));
     } else if (!job->refusal.ok()) {
       progress.set_waiting(absl::StrCat("it cannot be written: ", job->refusal.message()));
+      progress.set_waits_for("space");
       step.reset();
     }
   }
@@ -260,29 +298,16 @@ void RolloutRunner::Judge(const store::View& view, const ListResponse& listing, 
                           Command* command) const {
   const store::WaitRecord* const wait = view.policy->FindWait(job->question.connected_at());
   if (wait == nullptr) return;
-  const base::Duration waited = gate_.Now() - job->began;
-  bool is_done = job->verdicts->Take(listing, gate_.Now());
-  if (job->is_inherited && waited < common::Verdicts::kTimeToMove) return;
-  const bool is_of_undo = wait->outcome().has_verdict();
-  const int seen = job->verdicts->size();
-  // A busy application of the earlier leader may not have reconnected yet. Wait for it, unless
-  // another application has refused.
-  if (job->is_inherited && !is_of_undo && seen < wait->expected() &&
-      waited < common::Verdicts::kTimeToReturn)
-    is_done = is_done && job->verdicts->Result().refused().count() > 0;
-  const bool goes_on =
-      !is_done && waited < std::chrono::milliseconds(wait->outcome().wait().timeout_ms());
-  if (goes_on && (is_of_undo || wait->expected() > 0 || seen == 0)) return;
-  datum::policy::WaitStep& step = *command->mutable_policy()->mutable_judge();
+  const bool is_done = job->verdicts->Take(listing, gate_.Now());
+  const std::chrono::milliseconds timeout(wait->outcome().wait().timeout_ms());
+  datum::policy::WaitStep step;
   step.set_revision(wait->outcome().revision());
-  if (goes_on) return step.set_expected(seen);
-  datum::policy::Verdict& verdict = *step.mutable_verdict() = job->verdicts->Result();
-  if (!is_of_undo && seen < wait->expected())
-    verdict.mutable_gone()->set_count(verdict.gone().count() + wait->expected() - seen);
-  // A member may have died with its applications before any leader has seen them.
-  const bool is_blind = seen == 0 && wait->expected() == 0 &&
-                        (job->is_inherited || !verdict.silent_members().empty());
-  verdict.set_is_late(!is_done || is_blind);
+  if (is_done || gate_.Now() - job->began >= timeout) {
+    *step.mutable_verdict() = job->verdicts->Result(!is_done);
+  } else if (!wait->outcome().has_verdict() && wait->expected() == 0) {
+    step.set_expected(job->verdicts->size());
+  }
+  if (step.has_verdict() || step.expected() > 0) *command->mutable_policy()->mutable_judge() = step;
 }
 
 void RolloutRunner::Publish(const JobRef& job, Command command) {
@@ -299,7 +324,7 @@ void RolloutRunner::Publish(const JobRef& job, Command command) {
   gate_.replica().Publish(command.SerializeAsString(),
                           gate_.Now() + gate_.options().request_timeout,
                           [this, end](raft::PublishOutcome outcome) {
-                            events_.Push(std::bind_front(end, std::move(outcome)));
+                            Post(std::bind_front(end, std::move(outcome)));
                           });
 }
 

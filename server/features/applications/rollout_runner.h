@@ -4,7 +4,7 @@
 // each wait (for applications to accept a write). It asks all members for their applications, gives
 // the listing to a RolloutDriver or to Verdicts, and publishes what these conclude.
 //
-// Threads: Wake and ProgressOf from any. It has one of its own.
+// Threads: Wake and progress from any. It has one of its own while a rollout or a wait is open.
 
 #pragma once
 
@@ -13,16 +13,22 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/batch_queue.h"
-#include "base/named_thread.h"
+#include "base/worker.h"
 #include "server/features/applications/applications_report.h"
+#include "server/features/applications/rollout_driver.h"
 #include "server/features/links.h"
 #include "store/policy/policy_state.h"
 
 namespace server {
+
+// `keys` has those of the rollout, sorted. Errors: those of the view's reads.
+absl::StatusOr<RolloutDriver::Neighbours> NeighboursOf(const store::View& view,
+                                                       const store::ProposalRecord& record,
+                                                       const std::vector<std::string>& keys);
 
 class RolloutRunner {
  public:
@@ -40,21 +46,25 @@ class RolloutRunner {
   // Requires: the survey has not stopped yet.
   void Stop();
   Survey& survey() { return survey_; }
-  // Call this after a rollout or a wait has changed.
-  void Wake() {
-    events_.Push([] {});
+  // Call this after a rollout, a wait or the term has changed.
+  void Wake() { worker_.Wake(); }
+  // By the ids of the rollouts. Empty unless this member leads.
+  std::map<int64_t, datum::policy::Progress> progress() const {
+    const std::lock_guard lock(mutex_);
+    return progress_;
   }
-  // Returns nothing unless this member runs that rollout.
-  std::optional<datum::policy::Progress> ProgressOf(int64_t id) const;
 
  private:
   struct Job;
   using JobRef = std::shared_ptr<Job>;
   using Command = etcdserverpb::InternalRaftRequest;
 
+  // Runs `event` on the thread of Step.
+  void Post(std::function<void()> event);
   // Asks for the listings that are due. Returns when Step must run again.
   base::TimePoint Step();
   absl::Status FindJobs(const store::View& view);
+  absl::Status Prepare(const store::View& view, std::vector<std::string> keys, Job* job) const;
   void Ask(const JobRef& job);
   void TakeListing(const JobRef& job, const absl::Status& asked, const std::string& answer);
   absl::Status Drive(const store::View& view, const datum::applications::ListResponse& listing,
@@ -80,7 +90,7 @@ class RolloutRunner {
   base::BatchQueue<std::function<void()>> events_;
   // A separate survey, so that the listings of clients cannot crowd out those of the runner.
   Survey survey_;
-  base::NamedThread thread_;
+  base::Worker worker_;
 };
 
 }  // namespace server

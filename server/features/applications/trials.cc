@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "server/features/applications/seats.h"
 #include "server/features/configuration/edits.h"
 #include "store/ancestry/ancestry.h"
 #include "store/policy/rollout_moves.h"
@@ -29,6 +30,10 @@ std::string TrialFor(const ReportRequest& report, const store::ProposalRecord& r
   datum::applications::Trial& trial = *response.mutable_trial();
   trial.set_rollout(record.proposal().id());
   trial.set_based_on(record.based_on());
+  for (const datum::policy::Canary& seat : record.canaries()) {
+    if (seat.id() == report.id() && (report.starts() || !seat.before().failing().empty()))
+      *trial.mutable_before() = seat.before();
+  }
   for (const Edit& edit : plan.edits()) {
     const auto has_key = [&](const std::string& prefix) { return edit.key().starts_with(prefix); };
     if (!ChangesKey(edit) || std::ranges::none_of(report.prefixes(), has_key)) continue;
@@ -50,20 +55,15 @@ std::string EndOfTrial(const store::ProposalRecord* last) {
 }  // namespace
 
 void Trials::Start() {
-  thread_.Start("trials", [this] {
-    while (!wakes_.closed()) {
-      wakes_.TakeNow();
-      // An error needs no handling here, because State reports damage itself.
-      const bool has_more = Send().value_or(false);
-      wakes_.Wait(gate_.Now() + (has_more ? kBurstPause : kTrialsPause));
-    }
-    sent_.clear();
-  });
+  // An error needs no handling here, because State reports damage itself.
+  const auto step = [this] { return Send().value_or(false) ? kBurstPause : kTrialsPause; };
+  worker_.Repeat("trials", step, base::Worker::kUntilWoken);
 }
 
 void Trials::Stop() {
-  wakes_.Close();
-  thread_.Join();
+  worker_.Stop();
+  worker_.Join();
+  sent_.clear();
 }
 
 absl::StatusOr<bool> Trials::Send() {
@@ -71,6 +71,7 @@ absl::StatusOr<bool> Trials::Send() {
   // not older than the application's keys.
   const auto entries = table_.All();
   if (entries.empty() && sent_.empty()) return false;
+  worker_.KeepAwake();
   std::shared_ptr<const store::View> view;
   RETURN_IF_ERROR(state_.WithView([&](const auto& newest) {
     view = newest;
@@ -78,23 +79,28 @@ absl::StatusOr<bool> Trials::Send() {
   }));
   ASSIGN_OR_RETURN(const store::Ancestry recorded, store::ReadAncestry(*view->reader));
   const uint64_t parent = store::ParentOf(store::AncestryIn(gate_.options().cluster_id, recorded));
-  const store::Canaries canaries =
-      gate_.CheckInCharge().ok() ? store::CanariesOf(*view->policy) : store::Canaries();
+  const bool is_in_charge = gate_.CheckInCharge().ok();
+  const auto canaries = is_in_charge ? store::Canaries(*view->policy) : store::Canaries();
 
   const auto before = std::exchange(sent_, {});
   std::map<int64_t, std::vector<std::pair<ApplicationTable::Owner, const ReportRequest*>>> due;
   for (const auto& [call, entry] : entries) {
     const ReportRequest& report = entry->application.report();
-    const auto canary = canaries.find(report.id());
-    const bool is_canary = canary != canaries.end() && report.tries() &&
-                           view->policy->FindProposal(canary->second)->parent() == parent &&
+    const int64_t rollout = canaries.RolloutOf(report.id(), entry->application.user());
+    const bool is_canary = rollout != 0 && (report.tries() || report.starts()) &&
+                           view->policy->FindProposal(rollout)->parent() == parent &&
                            CheckPrefixes(store::Access(*view->auth, entry->caller), report).ok();
     const bool is_new = !before.contains(call);
     const int64_t last = is_new ? report.rollout() : sent_[call] = before.at(call);
-    if (is_canary && (is_new || last != canary->second))
-      due[canary->second].emplace_back(call, &report);
+    if (is_canary && (is_new || last != rollout)) due[rollout].emplace_back(call, &report);
+    // The start waits while the leader may still give it a seat.
+    if (is_new && last == 0 && !is_canary && report.starts() &&
+        !(is_in_charge && HasSeatForStart(*view->policy, report))) {
+      call->Write("");
+      sent_[call] = 0;
+    }
     // End the last trial also before a new one, which does not say whether the last was written.
-    if (last == 0 || (is_canary && last == canary->second)) continue;
+    if (last == 0 || (is_canary && last == rollout)) continue;
     // The values may have frozen the canary before it could report them.
     if (report.rollout() != last) table_.NoteTrial(call, last);
     call->Write(EndOfTrial(view->policy->FindProposal(last)));

@@ -4,15 +4,14 @@
 // rollout, and tells the canary when the trial ends. It follows only the applied state, so no
 // application gets values that the log has not assigned to it.
 //
-// Threads: Wake from any. It has one of its own.
+// Threads: Wake and KeepAwake from any. It has one of its own while applications report.
 
 #pragma once
 
 #include <cstdint>
 #include <map>
 
-#include "base/batch_queue.h"
-#include "base/named_thread.h"
+#include "base/worker.h"
 #include "server/features/applications/application_table.h"
 #include "server/replica/gate.h"
 
@@ -28,7 +27,9 @@ class Trials {
   void Start();
   void Stop();
   // Call this after a rollout has changed.
-  void Wake() { wakes_.Push(0); }
+  void Wake() { worker_.Wake(); }
+  // Call this, or Wake, when an application has joined.
+  void KeepAwake() { worker_.KeepAwake(); }
 
  private:
   // Returns true if it has left some trials for the next call.
@@ -39,8 +40,7 @@ class Trials {
   ApplicationTable& table_;
   // The rollout of the last Trial on each call that has got one.
   std::map<ApplicationTable::Owner, int64_t> sent_;
-  base::BatchQueue<int> wakes_;
-  base::NamedThread thread_;
+  base::Worker worker_;
 };
 
 }  // namespace server

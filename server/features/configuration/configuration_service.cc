@@ -149,6 +149,8 @@ void ConfigurationService::Apply(const rpc::Call& call, config::ApplyRequest req
   // Before that format, ignore the wait, as a member of an older release does.
   if (request.has_wait() && gate_->options().format() < store::kFormatOfRollouts)
     request.clear_wait();
+  if (request.has_wait() && gate_->options().format() < store::kFormatOfSeats)
+    request.mutable_wait()->clear_expected();
   // A wait with an undo copies the old values. Drop it if the copy could fill the quota.
   if (request.wait().rollback_on_refusal() && !space_->quota().HasRoomForCopy(store::kUndoBytesMax))
     request.clear_wait();

@@ -21,14 +21,17 @@ class ConfigurationFeature final : public Feature {
         time_keeper_(&calls->gate, &member->state, member->config.data_dir + "/log/calendar") {
     configuration_.Register(&calls->registry);
     retention_.Register(&calls->registry);
+    const auto on_change = [this](const auto&...) { worker_.KeepAwake(); };
+    member->Observe({on_change, on_change});
   }
 
   void Start() override {
-    worker_.Repeat("retention", [this] {
+    const auto step = [this] {
       retention_.EndWaits();
       time_keeper_.Step();
       return retention_keeper_.Step();
-    });
+    };
+    worker_.Repeat("retention", step, /*rest=*/std::chrono::milliseconds(250));
   }
 
   // The worker runs until now, because it ends the calls that wait for a retention pass.

@@ -4,7 +4,6 @@
 
 #include <array>
 
-#include "base/worker.h"
 #include "server/features/console/assets.h"
 #include "server/features/console/browse_service.h"
 #include "server/features/console/page.h"
@@ -30,20 +29,16 @@ class ConsoleFeature final : public Feature {
         watchers_(member->SurveyParts(), &calls->gate, &member->watch_hub, links.list_listeners,
                   &calls->registry) {
     browse_.Register(&calls->registry);
+    calls->AddCheck([this] { load_.Sample(member_->clock.Now()); });
   }
 
-  void Start() override {
-    LogConsoleUrl(member_->config);
-    sampler_.Repeat("load", [this] { return load_.Sample(member_->clock.Now()); });
-  }
+  void Start() override { LogConsoleUrl(member_->config); }
 
   void BeginStop() override {
-    sampler_.Stop();
     for (Survey* survey : Surveys()) survey->BeginStop();
   }
 
   void FinishStop() override {
-    sampler_.Join();
     for (Survey* survey : Surveys()) survey->FinishStop();
   }
 
@@ -65,7 +60,6 @@ class ConsoleFeature final : public Feature {
   ClusterReport cluster_;
   HealthReport health_;
   WatchersReport watchers_;
-  base::Worker sampler_;
 };
 
 }  // namespace

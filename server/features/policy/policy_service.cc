@@ -3,7 +3,9 @@
 #include "server/features/policy/policy_service.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +21,7 @@
 #include "store/policy/policy_check.h"
 #include "store/policy/policy_state.h"
 #include "store/policy/stages.h"
+#include "store/policy/undo.h"
 
 namespace server::policy {
 namespace {
@@ -47,7 +50,7 @@ constexpr Method kSetPolicy = {
     .request_bytes_max = kPolicyBytesMax,
     .audited_fields =
         "policy prefix match syntax schema approvals language spring proposer_roles approver_roles "
-        "rollout stages bake_ms",
+        "rollout stages bake_ms recipients",
 };
 
 constexpr Method kRemovePolicy = {
@@ -97,19 +100,38 @@ constexpr Method kCheckSyntax = {
     .audited_by_default = false,
 };
 
-// An older client cannot see roles, stages or Spring's rules, and would drop them unnoticed.
-absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Policy& wanted) {
+// An older client cannot see the newer fields, and would drop them unnoticed.
+absl::Status CheckLossIsMeant(const store::PolicySet& present, const store::Policy& wanted,
+                              bool drops_recipients) {
   for (const store::Policy& old : present.all()) {
-    if (old.prefix() != wanted.prefix() || old.match() != wanted.match() ||
-        old.edition() == wanted.edition())
-      continue;
-    if (store::HasWiderFields(old) && !store::HasWiderFields(wanted)) {
+    if (old.prefix() != wanted.prefix() || old.match() != wanted.match()) continue;
+    if (store::Seals(old) && !store::Seals(wanted) && !drops_recipients) {
+      return absl::FailedPreconditionError(
+          "datum: the policy would lose its recipients. Use a newer datumctl, or drops_recipients");
+    }
+    if (old.edition() != wanted.edition() && store::HasWiderFields(old) &&
+        !store::HasWiderFields(wanted)) {
       return absl::FailedPreconditionError(
           "datum: the policy would lose its roles, stages or Spring's rules. Use a newer datumctl, "
           "or name the edition that you replace");
     }
   }
   return absl::OkStatus();
+}
+
+void AddSealings(const etcdserverpb::TxnRequest& plan, const store::PolicySet& policies,
+                 api::CheckResponse* response) {
+  std::map<std::set<std::string>, std::set<std::string>> keys_by_recipients;
+  for (const etcdserverpb::Compare& compare : plan.compare()) {
+    std::set<std::string> recipients = policies.RecipientsOf(compare.key());
+    if (!recipients.empty() && compare.range_end().empty())
+      keys_by_recipients[std::move(recipients)].insert(compare.key());
+  }
+  for (const auto& [recipients, keys] : keys_by_recipients) {
+    api::CheckResponse::Sealing* const sealing = response->add_sealings();
+    sealing->mutable_recipients()->Assign(recipients.begin(), recipients.end());
+    sealing->mutable_keys()->Assign(keys.begin(), keys.end());
+  }
 }
 
 // Finds one page of the present keys that break a policy. `validator` has only the request's
@@ -179,11 +201,13 @@ void PolicyService::Set(const rpc::Call& call, api::SetRequest request,
                         const rpc::UnaryDone& done) const {
   etcdserverpb::InternalRaftRequest command;
   command.mutable_policy()->mutable_set()->Swap(request.mutable_policy());
-  const auto vet = [this](const store::Policy& policy) -> absl::Status {
+  const auto vet =
+      [this, drops = request.drops_recipients()](const store::Policy& policy) -> absl::Status {
     RETURN_IF_ERROR(
         ValueValidator::ForNew(policy, gate_->options().format(), checks_->memory()).status());
-    return FromStore(state_->WithView(
-        [&](const auto& view) { return CheckLossIsMeant(*view->policy->policies, policy); }));
+    return FromStore(state_->WithView([&](const auto& view) {
+      return CheckLossIsMeant(*view->policy->policies, policy, drops);
+    }));
   };
   // `call` is valid until `done` is called.
   writes_->RunWhenCurrent(call, "set", command.ByteSizeLong(),
@@ -251,9 +275,11 @@ void PolicyService::Check(const rpc::Call& call, api::CheckRequest request,
     response->set_may_propose(
         CheckMayTake(store::ReviewPart::kPropose, plan, *view.policy->policies, access).ok());
     response->set_may_bypass(access.has_all_keys());
+    AddSealings(plan, *view.policy->policies, response);
     response->set_approvals_needed(store::ApprovalsFor(plan, *view.policy->policies));
     const store::Strategy strategy = store::StrategyFor(plan, *view.policy->policies);
-    if (!strategy.stages().empty()) *response->mutable_rollout() = strategy;
+    ASSIGN_OR_RETURN(const int64_t undone, store::FindUndone(plan, view.keys(), *view.policy));
+    if (!strategy.stages().empty() && undone == 0) *response->mutable_rollout() = strategy;
     ASSIGN_OR_RETURN(const auto found, checks_->FindViolations(gate_->DeadlineOf(call), view,
                                                                access, *command, kViolationsMax));
     response->mutable_violations()->Assign(found.begin(), found.end());

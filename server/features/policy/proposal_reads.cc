@@ -131,6 +131,8 @@ absl::Status ShowProposal(const store::View& view, const store::Caller& caller, 
     datum::policy::ProposedChange& change = *response->add_changes();
     *change.mutable_edit() = std::move(edit);
     change.set_lacks_present_value(true);
+    if (response->changes_size() <= record->failed_checksums_size())
+      change.set_failed_checksum(record->failed_checksums(response->changes_size() - 1));
   }
   return is_open ? AddPresentValues(view, response) : absl::OkStatus();
 }

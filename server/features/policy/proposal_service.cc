@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "base/status.h"
-#include "common/violation_text.h"
 #include "server/features/configuration/edits.h"
 #include "server/features/configuration/header.h"
 #include "server/features/policy/proposal_reads.h"
@@ -140,10 +139,8 @@ rpc::UnaryHandler ProposalService::Reading(Read read) const {
           if (gate_->Now() >= until ||
               !store::AddProposedValues(*view.reader, id, write.mutable_txn()).ok())
             return "";
-          const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
-          const auto found = checks_->FindViolations(until, view, author, write, 1);
-          if (!found.ok() || found->empty()) return "";
-          return common::TextOfViolation(store::KeyInError(found->front().key()), found->front());
+          const store::Access reader(*view.auth, caller);
+          return checks_->WhyBroken(until, view, id, write, reader).value_or("");
         };
         return read(view, caller, gate_->CalendarMs(), check, request, response);
       });
@@ -223,6 +220,8 @@ void ProposalService::Submit(const rpc::Call& call, api::ProposeRequest request,
   if (!checked.ok()) return done(checked, "");
   const auto plan =
       std::make_shared<datum::config::ApplyRequest>(std::move(*request.mutable_plan()));
+  // An application that was listed now says nothing about the time of the write.
+  if (plan->has_wait()) plan->mutable_wait()->clear_expected();
   auto command = CommandOf(plan.get(), gate_->options().max_request_bytes);
   if (!command.ok()) return done(command.status(), "");
   base::Sha256 digest;
@@ -230,6 +229,9 @@ void ProposalService::Submit(const rpc::Call& call, api::ProposeRequest request,
   digest.Add(how.SerializeAsString());
   api::Command::Propose& propose = *command->mutable_policy()->mutable_propose() = how;
   propose.set_digest(absl::BytesToHexString(digest.Finish()));
+  // A longer prefix than any folder would only make the record large.
+  if (gate_->options().format() >= store::kFormatOfSeats && plan->prefix().size() <= 1024)
+    propose.set_prefix(plan->prefix());
   propose.set_ttl_seconds(request.ttl_seconds() == 0 ? kDefaultTtlSeconds : request.ttl_seconds());
   done = Responder(std::move(done), [plan](const auto& view) { return ConflictIn(view, *plan); });
   // For keys under review, a proposal to delete them is the only way out of a full store.
@@ -251,6 +253,7 @@ void ProposalService::Approve(const rpc::Call& call, const api::ApproveRequest& 
   if (const absl::Status checked = CheckWait(request.wait()); !checked.ok())
     return done(checked, "");
   command.set_allocated_wait(command.mutable_policy()->mutable_approve()->release_wait());
+  if (command.has_wait()) command.mutable_wait()->clear_expected();
   const auto find_conflict = [id = request.id()](const store::View& view) -> absl::Status {
     if (view.policy->FindProposal(id) == nullptr) return PlanOutdated();
     ASSIGN_OR_RETURN(auto plan, store::ReadOutline(*view.reader, id));

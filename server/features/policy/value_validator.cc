@@ -4,7 +4,9 @@
 
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/sealed.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "base/values/check.h"
@@ -51,9 +53,48 @@ Violation ViolationOf(std::string_view key, const values::Mistake& mistake) {
   return violation;
 }
 
+// Empty if a secret's key may have this value.
+std::string WhyNoSecret(std::string_view key, std::string_view value,
+                        const store::PolicySet& policies) {
+  if (value.starts_with("\xef\xbb\xbf-") || value.starts_with("\xff\xfe-"))
+    return "begins with a byte order mark. Save a sealed file as ASCII";
+  if (!age::IsSealed(value)) return "is not sealed. Write it with `datumctl seal`";
+  const absl::StatusOr<size_t> has = age::CountRecipients(value);
+  if (!has.ok()) return std::string(has.status().message());
+  if (const size_t needs = policies.RecipientsOf(key).size(); *has < needs) {
+    return absl::StrCat("is sealed for only ", *has, " of ", needs,
+                        " recipients. `datumctl reseal` adds the others");
+  }
+  const Policy* const other = policies.Find(key, [](auto& one) { return !one.schema().empty(); });
+  if (other == nullptr) return "";
+  return absl::StrCat("is sealed, and so cannot pass the schema of the policy ",
+                      store::NameOfPolicy(*other), ". Replace that policy by one with --match");
+}
+
 template <typename... Parts>
 absl::Status InvalidPolicy(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat("datum: the policy is not valid: ", parts...));
+}
+
+absl::Status NeedsFormat(base::Format format) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("datum: this policy needs format ", format,
+                   ". Upgrade all members, then run `datumctl cluster upgrade`"));
+}
+
+absl::Status CheckRecipients(const Policy& policy, base::Format format) {
+  if (!store::Seals(policy)) return absl::OkStatus();
+  if (static_cast<size_t>(policy.recipients_size()) > age::kKeysMax)
+    return InvalidPolicy("it can have ", age::kKeysMax, " recipients");
+  if (!policy.schema().empty()) return InvalidPolicy("a sealed value cannot pass a schema");
+  for (const std::string& text : policy.recipients()) {
+    // The text may be a secret key, in capitals.
+    const auto parsed = age::ParseRecipient(absl::AsciiStrToLower(text));
+    if (!parsed.ok()) return InvalidPolicy("a recipient: ", parsed.status().message());
+    if (age::TextOf(*parsed) != text) return InvalidPolicy("a recipient must be in lower case");
+  }
+  if (format >= store::kFormatOfSecrets) return absl::OkStatus();
+  return NeedsFormat(store::kFormatOfSecrets);
 }
 
 absl::Status CheckRoles(const Policy& policy) {
@@ -107,6 +148,11 @@ absl::StatusOr<ValidationResult> ValueValidator::Check(std::string_view key, std
     value = gray->content;
   } else {
     name = key;
+  }
+  if (policies_->Find(key, store::Seals) != nullptr) {
+    const std::string why = WhyNoSecret(key, value, *policies_);
+    if (!why.empty()) result.violation = ViolationOf(key, {.reason = why});
+    return result;
   }
   values::Language of_key = values::LanguageOfName(name);
   if (IsEncryptedByNacos(name)) {
@@ -187,6 +233,7 @@ absl::StatusOr<std::unique_ptr<const ValueValidator>> ValueValidator::ForNew(con
   if (policy.spring() && policy.schema().empty())
     return InvalidPolicy("Spring's rules need a schema");
   RETURN_IF_ERROR(CheckRoles(policy));
+  RETURN_IF_ERROR(CheckRecipients(policy, format));
   const absl::Status checked = store::KeyPattern::Check(policy.match());
   if (!checked.ok()) return InvalidPolicy(checked.message());
   auto validator = std::make_unique<const ValueValidator>(
@@ -194,9 +241,7 @@ absl::StatusOr<std::unique_ptr<const ValueValidator>> ValueValidator::ForNew(con
   const Compiled schema = validator->SchemaOf(validator->policies().all()[0]);
   if (!schema.ok()) return InvalidPolicy(schema.status().message());
   if (format >= store::kFormatOfWiderPolicies || !store::IsWider(policy)) return validator;
-  return absl::FailedPreconditionError(
-      absl::StrCat("datum: this policy needs format ", store::kFormatOfWiderPolicies,
-                   ". Upgrade all members, then run `datumctl cluster upgrade`"));
+  return NeedsFormat(store::kFormatOfWiderPolicies);
 }
 
 }  // namespace server::policy

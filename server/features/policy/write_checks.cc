@@ -32,6 +32,11 @@ bool AnyNewValue(const InternalRaftRequest& command, TestPut test) {
   return command.has_put() ? is_new(command.put()) : store::HasPut(command.txn(), is_new);
 }
 
+std::string TextOfFirst(const std::vector<Violation>& found) {
+  if (found.empty()) return "";
+  return common::TextOfViolation(store::KeyInError(found.front().key()), found.front());
+}
+
 // The command with the values of the proposal `id`. Nothing if the proposal is not open, or if the
 // approver may not approve it: apply then gives the answer.
 // Errors: those of the view's reads; kNoSpace if the write does not fit into the quota.
@@ -101,9 +106,10 @@ void WriteChecks::Check(const rpc::Call& call, const InternalRaftRequest& comman
   if (command.policy().has_approve()) return check_when_current();
   queue_->Run(call, lane, bytes, [check, check_when_current, done](const absl::Status& ready) {
     const absl::StatusOr<int64_t> checked = check(ready);
-    if (!absl::IsInvalidArgument(checked.status())) return done(checked);
-    // This member may not know yet that the policy, or the type of a Nacos configuration, has
-    // changed. A refusal never reaches apply, so check again in the current state.
+    if (!absl::IsInvalidArgument(checked.status()) && !absl::IsPermissionDenied(checked.status()))
+      return done(checked);
+    // This member may not know yet that the policy, a right or the type of a Nacos configuration
+    // has changed. A refusal never reaches apply, so check again in the current state.
     check_when_current();
   });
 }
@@ -113,7 +119,7 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
   ASSIGN_OR_RETURN(const store::Caller caller, gate_->CallerOf(call));
   // Edition 0 means unchecked. Apply then refuses the command, or returns it for another check.
   int64_t edition = 0;
-  std::vector<Violation> found;
+  std::string broken;
   const auto check = [&](const std::shared_ptr<const store::View>& view) -> absl::Status {
     const store::Access access(*view->auth, caller);
     std::optional<InternalRaftRequest> approved;
@@ -123,29 +129,51 @@ absl::StatusOr<int64_t> WriteChecks::CheckNow(const rpc::Call& call,
       if (!approved.has_value()) return absl::OkStatus();
     }
     // A caller without the right must neither learn about a schema nor use up time for checks.
+    absl::Status right;
     const auto is_denied = [&](const PutRequest& put) {
-      return !access.CheckWrite(put.key(), "").ok();
+      right = access.CheckWrite(put.key(), "");
+      return !right.ok();
     };
-    const bool lacks_right = command.policy().has_propose()
-                                 ? !CheckMayTake(store::ReviewPart::kPropose, command.txn(),
-                                                 *view->policy->policies, access)
-                                        .ok()
-                                 : AnyNewValue(command, is_denied);
-    if (lacks_right) return absl::OkStatus();
-    const store::Access writer(
-        *view->auth,
-        approved ? store::AuthorOf(*view->policy->FindProposal(command.policy().approve().id()))
-                 : caller);
-    ASSIGN_OR_RETURN(found, FindViolations(gate_->DeadlineOf(call), *view, writer,
-                                           approved ? *approved : command, 1));
+    const store::PolicySet& policies = *view->policy->policies;
+    if (command.policy().has_propose()) {
+      right = CheckMayTake(store::ReviewPart::kPropose, command.txn(), policies, access);
+    } else {
+      AnyNewValue(command, is_denied);
+    }
+    // Apply would refuse the command too, but then the log would have its plain secret.
+    const auto is_secret = [&](const PutRequest& put) {
+      return policies.Find(put.key(), store::Seals) != nullptr;
+    };
+    if (!right.ok()) return AnyNewValue(command, is_secret) ? right : absl::OkStatus();
+    const base::TimePoint deadline = gate_->DeadlineOf(call);
+    if (approved.has_value()) {
+      const int64_t id = command.policy().approve().id();
+      ASSIGN_OR_RETURN(broken, WhyBroken(deadline, *view, id, *approved, access));
+    } else {
+      ASSIGN_OR_RETURN(const auto found, FindViolations(deadline, *view, access, command, 1));
+      broken = TextOfFirst(found);
+    }
     edition = view->policy->counters.edition();
     return absl::OkStatus();
   };
   RETURN_IF_ERROR(FromStore(state_->WithView(check)));
-  if (found.empty()) return edition;
+  if (broken.empty()) return edition;
   return absl::InvalidArgumentError(
-      "datum: nothing was written, because a value breaks its policy: " +
-      common::TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+      "datum: nothing was written, because a value breaks its policy: " + broken);
+}
+
+absl::StatusOr<std::string> WriteChecks::WhyBroken(base::TimePoint deadline,
+                                                   const store::View& view, int64_t id,
+                                                   const InternalRaftRequest& write,
+                                                   const store::Access& reader) {
+  const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
+  ASSIGN_OR_RETURN(const auto found, FindViolations(deadline, view, author, write, 1));
+  if (found.empty() || reader.has_all_keys()) return TextOfFirst(found);
+  // Spring's rules merge a value with the other files of its folder.
+  ASSIGN_OR_RETURN(const auto visible, FindViolations(deadline, view, reader, write, 1));
+  if (TextOfFirst(visible) == TextOfFirst(found)) return TextOfFirst(found);
+  return store::KeyInError(found.front().key()) +
+         ", together with other files of its folder. Its author gets the details from a dry run";
 }
 
 absl::StatusOr<int64_t> WriteChecks::CheckRollout(const store::View& view, int64_t id) {
@@ -154,13 +182,12 @@ absl::StatusOr<int64_t> WriteChecks::CheckRollout(const store::View& view, int64
       ApprovedWrite(view, id, store::Access(*view.auth, store::Caller::Server()), *quota_));
   if (!write.has_value()) return store::ErrorStatus(store::Error::kNoRollout);
   if (state_->no_space() && store::HasPut(write->txn())) return ErrorStatus(WireError::kNoSpace);
-  const store::Access author(*view.auth, store::AuthorOf(*view.policy->FindProposal(id)));
-  ASSIGN_OR_RETURN(const auto found, FindViolations(gate_->Now() + gate_->options().request_timeout,
-                                                    view, author, *write, 1));
-  if (found.empty()) return view.policy->counters.edition();
-  return absl::InvalidArgumentError(
-      "a value breaks its policy: " +
-      common::TextOfViolation(store::KeyInError(found.front().key()), found.front()));
+  // Each reader of the rollout's keys sees the reason.
+  const store::Access nobody(*view.auth, store::Caller());
+  const base::TimePoint deadline = gate_->Now() + gate_->options().request_timeout;
+  ASSIGN_OR_RETURN(const std::string broken, WhyBroken(deadline, view, id, *write, nobody));
+  if (broken.empty()) return view.policy->counters.edition();
+  return absl::InvalidArgumentError("a value breaks its policy: " + broken);
 }
 
 absl::StatusOr<std::vector<Violation>> WriteChecks::FindViolations(

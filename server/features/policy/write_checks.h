@@ -38,6 +38,11 @@ class WriteChecks final : public ValueChecks {
   absl::StatusOr<std::vector<Violation>> FindViolations(
       base::TimePoint deadline, const store::View& view, const store::Access& access,
       const etcdserverpb::InternalRaftRequest& command, size_t most);
+  // Says which value of `write` breaks a policy if the author of the proposal `id` writes it. Empty
+  // if none does. The text has nothing from keys that `reader` may not read. Errors: as above.
+  absl::StatusOr<std::string> WhyBroken(base::TimePoint deadline, const store::View& view,
+                                        int64_t id, const etcdserverpb::InternalRaftRequest& write,
+                                        const store::Access& reader);
   // Checks the values before a rollout writes them. Returns the edition of the policies that it has
   // used. Threads: any but the event loops.
   // Errors: InvalidArgument for a bad value; kNoSpace; those above.

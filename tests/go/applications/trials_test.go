@@ -16,6 +16,7 @@ func TestEachWayToReadInJavaTakesPartInTrials(t *testing.T) {
 	r := rig.New(t, 1)
 	r.Write("/t/plain/once", "old", "/t/plain/often", "old", "/t/binding/a", "old", "/t/listener/a", "old")
 	application := rig.Run(t, javaProject(t), "java -cp 'lib/*:classes' Trying "+r.Member(0).Endpoint(), nil)
+	application.Await("all are open")
 	r.AwaitTriers("/t/", 7)
 	if had := strings.Count(r.Ctl("applications", "/t/", "-w", "json"), `"had_keys":true`); had != 3 {
 		t.Errorf("%d applications say that they had keys", had)
@@ -40,6 +41,10 @@ func TestEachWayToReadInJavaTakesPartInTrials(t *testing.T) {
 	r.Ctl("rollout", "abort", "5")
 	apply.Ends(1, "a needs b")
 
+	r.Write("/t/empty/other", "")
+	must.Happen(t, "the application has a key", func() bool {
+		return strings.Contains(r.Ctl("applications", "/t/empty/", "-w", "json"), `"had_keys":true`)
+	})
 	rig.Start(t, r.Command("put", "/t/empty/a", "first", "--rollout=1", "--bake=1ms")).Await("needs a restart")
 	r.Write("/t/empty/b", "the stored mend")
 	application.Await("the stored mend")

@@ -38,6 +38,26 @@ var valueCases = []struct{ name, value, want string }{
 	{".yaml", "ratio: 1e50", "!ratio"},
 	{".yaml", "host: !env HOST", "!a tag"},
 	{".yaml", "labels:\n  password: !important", "!a tag"},
+	// No error may have Qx7.
+	{".yaml", "host: !Qx7pass", "!a tag"},
+	{".yaml", "link: 'ht tp://u:Qx7 pass@h'", "!"},
+	{".yaml", "host: !!Qx7pass\nport: !!int Qx7", "!"},
+	{".yaml", "port: 1\nhost: !Qx7!pass", "!line"},
+	{".yaml", "port: 1\nhost: *Qx7pass", "!line 2"},
+	{".yaml", "host: \"\\uQx7p\"", "!"},
+	{".yaml", "host: Qx7: pass", "!"},
+	{".yaml", "port: Qx7", "!"},
+	{".yaml", "port: a`\"'Qx7 pass and more", "!"},
+	{".yaml", "debug: Qx7pass", "!"},
+	{".yaml", "db: Qx7pass", "!"},
+	{".yaml", "pause: Qx7pass", "!"},
+	{".yaml", "Qx7pass", "!"},
+	{".json", "{\n\"host\": Qx7pass}", "!line 2"},
+	{".json", `{"port": "a\"Qx7pass"}`, "!port"},
+	{".json", `{"pause": "1Qx7"}`, "!"},
+	{".json", `{"db": "Qx7pass"}`, "!db"},
+	{".properties", "port=Qx7pass", "!port"},
+	{".properties", "pause=Qx7pass", "!"},
 	{".yaml", "small: 200", "!"},
 	{".yaml", "port: 5.5", "!port"},
 	{".yaml", "a: &a {port: 5.5}\n<<: *a", "!port"},
@@ -94,6 +114,9 @@ var valueCases = []struct{ name, value, want string }{
 	{"strict.yaml", "host: a\n<<: {port: 5}\nlabels: {any: x}", `{"host": "a", "port": 5, "labels": {"any": "x"}}`},
 	{"strict.yaml", "host: a\nport: 5\ndb: {url: x, ulr: y}", "!db.ulr is unknown"},
 	{"strict.yaml", "host: a\nport:", "!port is missing"},
+	{"strict.yaml", "host: a\nport: 5\ndb: {url: x,Qx7rest}", "!db.*** is unknown"},
+	{"strict.properties", "host=a\nQx7rest\nport=5", "!*** is unknown"},
+	{"strict.yaml", "host: a\nport: 5\nlables: {}", "!lables is unknown"},
 	{"strict.yaml", "host: a\nport: 5\nshards: {eu: {}}", "!shards.eu.url is missing"},
 	{"strict.json", `{"host": "a", "port": 5, "prot": 6}`, "!prot is unknown"},
 	{"strict.json", `{"port": 5}`, "!host is missing"},
@@ -118,7 +141,7 @@ func TestBothLibrariesDecodeValuesAlike(t *testing.T) {
 			got := results[fmt.Sprint(i, one.name)]
 			refusal, isRight := got.(string)
 			if cause, isError := strings.CutPrefix(one.want, "!"); isError {
-				isRight = isRight && strings.Contains(refusal, cause)
+				isRight = isRight && strings.Contains(refusal, cause) && !strings.Contains(refusal, "Qx7")
 			} else {
 				var want any
 				must.Succeed(t, json.Unmarshal([]byte(one.want), &want))

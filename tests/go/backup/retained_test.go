@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"datum.dev/tests/configuration/rig"
 	"datum.dev/tests/launcher"
 )
 
@@ -82,5 +83,23 @@ func TestEtcdRunsOnABackupWithRetainedHistory(t *testing.T) {
 	}
 	if output, err := tryCtl(t, back, "get", "k/deleted-by-etcd", "--at="+deleted); err == nil {
 		t.Errorf("outdated history is served: %s", output)
+	}
+}
+
+func TestSecretsAndTheirPolicySurviveATripThroughEtcd(t *testing.T) {
+	server, keys := variable(t, launcher.ServerVariable), rig.Identities(t, "own", "spare")
+	ours := start(t, launcher.Options{Members: 1, Binary: server})
+	ctl(t, ours, "policy", "set", "secrets/", "--recipients-file="+keys+"all.pub")
+	ctl(t, ours, "put", "secrets/db", "--", rig.Aged(t, rig.Marker, keys+"all", "-a"))
+	theirs := start(t, launcher.Options{Members: 1, Binary: etcd(t),
+		Prepare: restoredBy(etcdutl(t), save(t, ours, "datum.db"))})
+	ctl(t, theirs, "put", "other", "v")
+	back := start(t, launcher.Options{Members: 1, Binary: server,
+		Prepare: restoredBy(variable(t, "DATUMCTL"), save(t, theirs, "etcd.db"))})
+	if plain := ctl(t, back, "unseal", "secrets/db", "--identity-file="+keys+"own"); plain != rig.Marker {
+		t.Errorf("the secret is %q", plain)
+	}
+	if output, _ := tryCtl(t, back, "put", "secrets/db", "plain"); !strings.Contains(output, "is not sealed") {
+		t.Errorf("plain text gets: %s", output)
 	}
 }

@@ -72,9 +72,11 @@ func TestProposalsForTwoFilesOfAFolderAreBothWrittenAndRemembered(t *testing.T) 
 	root, app := r.As("root"), r.As("app")
 	root.Refused(`no role "leeds"`, "policy", "set", "/p/", "--approvals=1", "--approvers=root,leeds", "--strict")
 	root.Ctl("policy", "set", "/p/", "--approvals=1", "--approvers=root")
-	for _, wanted := range []rig.Files{{"a": "2", "b": "1"}, {"a": "1", "b": "2"}} {
-		app.Ctl("apply", rig.Folder(t, wanted), "--prefix=/p", "--prune", "--propose")
-	}
+	// A second proposal of the same user would replace the first.
+	root.Ctl("user", "add", "ann:"+launcher.Password)
+	root.Ctl("user", "grant-role", "ann", "app")
+	app.Ctl("apply", rig.Folder(t, rig.Files{"a": "2", "b": "1"}), "--prefix=/p", "--prune", "--propose")
+	r.As("ann").Ctl("apply", rig.Folder(t, rig.Files{"a": "1", "b": "2"}), "--prefix=/p", "--prune", "--propose", "--yes")
 	r.Has(root.Ctl("proposal", "approve", "1")+root.Ctl("proposal", "approve", "2"), "revision 3", "revision 4")
 	root.Ctl("del", "/p/a", "--bypass=outage")
 	root.Ctl("compaction", "5")

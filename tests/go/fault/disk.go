@@ -139,7 +139,7 @@ func (d *Disk) WaitForSpare() error {
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		spares, _ := filepath.Glob(filepath.Join(d.Path, "*", "log", "spare"))
 		for _, spare := range spares {
-			if file, err := os.Stat(spare); err == nil && file.Sys().(*syscall.Stat_t).Blocks*512 >= 64<<20 {
+			if file, err := os.Stat(spare); err == nil && file.Sys().(*syscall.Stat_t).Blocks*512 >= 16<<20 {
 				return nil
 			}
 		}

@@ -146,7 +146,7 @@ func TestAFullMemberThatHasMissedMuchStaysBack(t *testing.T) {
 func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	d, rig := onDisks(t, "--election-timeout=3000") // the large writes must cause no election
 	member := d.Members[0]
-	d.said(member, `cluster format in use format=7`)
+	d.said(member, `cluster format in use format=8`)
 	client, err := launcher.Connect(member.Endpoint())
 	must.Succeed(d.t, err)
 	defer client.Close()

@@ -22,8 +22,7 @@ func shortLogFlags() []string {
 }
 
 const (
-	// 2.5 MB per second. This fills a log segment (64 MiB) in half a minute, and the limit for a
-	// flush (256 MiB) in two minutes.
+	// 2.5 MB per second. This fills a log segment (16 MiB) in seven seconds.
 	fillValueBytes = 64 << 10
 	fillPause      = 25 * time.Millisecond
 	fillKeys       = 30

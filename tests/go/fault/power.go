@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -179,6 +180,10 @@ func (p *promises) write(ctx context.Context, member *launcher.Member, prefix st
 	defer client.Close()
 	for i := 0; ctx.Err() == nil; i++ {
 		key, value := fmt.Sprintf("%s/%06d", prefix, i), fmt.Sprintf("value of %d", i)
+		// The log writes large batches past the page cache.
+		if i%128 == 0 {
+			value = strings.Repeat(key, 5000)
+		}
 		attempt, cancel := context.WithTimeout(ctx, clientPatience)
 		_, err := client.Put(attempt, key, value)
 		cancel()

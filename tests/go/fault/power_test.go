@@ -36,3 +36,12 @@ func TestPowerCuts(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestPowerCutsWithoutDirectWrites(t *testing.T) {
+	must.BeRoot(t, "it mounts disks")
+	shim, err := NewShim(t.TempDir())
+	must.Succeed(t, err)
+	must.Succeed(t, shim.Order("no-direct"))
+	must.Succeed(t, LosePower(PowerOptions{Binary: launcher.ServerBinary(), Rounds: 1, Seed: 3,
+		Environment: shim.Environment(), Print: t.Logf}))
+}

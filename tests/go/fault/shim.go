@@ -33,7 +33,7 @@ func (s *Shim) Environment() []string {
 	return []string{"LD_PRELOAD=" + s.library, "DISK_ORDERS=" + s.orders}
 }
 
-// Order sets the present failure: sync-error, write-error or sync-lies. "" means none.
+// Order sets the present failure: sync-error, write-error, sync-lies or no-direct. "" means none.
 func (s *Shim) Order(what string) error {
 	if what == "" {
 		err := os.Remove(s.orders)

@@ -109,7 +109,7 @@ func TestARestoredClusterGetsTheNewestFormat(t *testing.T) {
 	}
 	must.Succeed(t, cluster.RestartAll())
 	for _, member := range cluster.Members {
-		member.AwaitLog(t, "cluster format in use format=7")
+		member.AwaitLog(t, "cluster format in use format=8")
 		if strings.Contains(member.LogOfThisProcess(), "flag ignored") {
 			t.Errorf("%s warns without a reason", member.Name)
 		}

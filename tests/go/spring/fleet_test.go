@@ -48,7 +48,7 @@ func (f *fleet) begin(i int) {
 		f.programs[i] = rig.Run(f, goProject(f), "./mortal", environment)
 	default:
 		const file = ` "$DATUM_DIR/application.yml"`
-		f.programs[i] = rig.Start(f, f.Command("sync", cache, "--prefix=/shop", fmt.Sprint("--label=id=", i), "--health", "! grep sick"+file,
+		f.programs[i] = rig.Start(f, f.Command("sync", cache, "--prefix=/shop", fmt.Sprint("--name=sync@", i), fmt.Sprint("--label=id=", i), "--health", "! grep sick"+file,
 			"--reload", "grep greeting"+file+" >>"+cache+".loaded; if grep fatal"+file+"; then (sleep 3; kill -9 $PPID) & fi"))
 	}
 }
@@ -132,7 +132,8 @@ func TestRolloutsReachAFleetOfAllKindsInStages(t *testing.T) {
 	f.abort()
 
 	good := f.rollOut(shopWith("welcome"), "1,25%", "10s")
-	for _, size := range []int{1, len(kinds) / 4} {
+	// The last stage grows to one instance of each of the four programs.
+	for _, size := range []int{1, max(4, len(kinds)/4)} {
 		good.Await(fmt.Sprint("on ", size, " of ", len(kinds)))
 		// The line comes when the stage has chosen, and the values are still on their way.
 		must.Happen(t, "the canaries have the value", func() bool { return len(f.reached("welcome")) >= size })
@@ -151,10 +152,20 @@ func TestRolloutsReachAFleetOfAllKindsInStages(t *testing.T) {
 	}
 
 	f.AwaitTriers("/shop/", len(kinds))
-	// Java and Go read this key only at their start.
+	// Java and Go count their requests, and read the port only at their start.
 	for _, kind := range []string{java, golang} {
-		f.start("put", "/shop/port", "1", fmt.Sprint("--rollout=id=", first(kind)), "--bake=1ms").Await("needs a restart")
+		f.rollOut(shopWith("errors"), fmt.Sprint("id=", first(kind)), "1h").Ends(1, " requests, and 0 of ")
+		port := f.start("put", "/shop/port", kind, fmt.Sprint("--rollout=id=", first(kind)), "--bake=1h")
+		port.Await("needs a restart")
+		stopInOrder(f.programs[first(kind)])
+		f.begin(first(kind))
+		f.programs[first(kind)].Await("port: " + kind)
+		port.Await("bakes")
 		f.abort()
+		must.Happen(t, "the start has kept the port", func() bool { return strings.Contains(f.Ctl("applications"), "needs a restart: port") })
+		stopInOrder(f.programs[first(kind)])
+		f.begin(first(kind))
+		f.AwaitTriers("/shop/", len(kinds))
 	}
 
 	// An orderly stop saves the cache file, and is no failure.

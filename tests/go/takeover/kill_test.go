@@ -74,7 +74,7 @@ func TestAKillBeforeAChangeOfANameLosesNothing(t *testing.T) {
 				requireKilled(t, member)
 				must.Succeed(t, cluster.RestartAll())
 				requireValue(t, "etcd", member)
-				shell(t, member, `ls -d "$DATA"/set-aside-?????????/{log,meta,meta-copy,state-1,format-7}`)
+				shell(t, member, `ls -d "$DATA"/set-aside-?????????/{log,meta,meta-copy,state-1,format-8}`)
 				if complete {
 					break
 				}

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "base/random.h"
 #include "base/simulated_file.h"
 #include "gtest/gtest.h"
 
@@ -45,6 +46,29 @@ TEST_P(FileTest, WrittenDataIsRead) {
   EXPECT_EQ((*file)->ReadAt(11, 5).value(), "");
   EXPECT_EQ((*file)->ReadAt(99, 5).value(), "");
   EXPECT_EQ((*file)->Size().value(), 11u);
+}
+
+// Reads in between fill the page cache with blocks that a direct write then replaces.
+TEST_P(FileTest, WritesPastTheCacheMixWithOtherWritesAndReads) {
+  Random random(1);
+  const auto file = files_->Open(Path("a"), true).value();
+  std::string expected;
+  for (int i = 0; i < 100; ++i) {
+    const size_t offset = random.Below(expected.size() / 512 + 1) * 512;
+    const std::string bytes(random.Below(i == 50 ? 3 << 20 : 40 << 10), 'a' + i % 26);
+    ASSERT_TRUE((i % 3 ? file->WritePastCache(offset, bytes) : file->WriteAt(offset, bytes)).ok());
+    expected.replace(offset, bytes.size(), bytes);
+    ASSERT_TRUE(file->ReadAt(0, expected.size() + 1).value() == expected) << i;
+  }
+}
+
+TEST_P(FileTest, AWritePastTheCacheDoesNotGoToAnotherFileWithTheSameName) {
+  const auto file = files_->Open(Path("a"), true).value();
+  ASSERT_TRUE(files_->Rename(Path("a"), Path("b")).ok());
+  const auto other = files_->Open(Path("a"), true).value();
+  ASSERT_TRUE(file->WritePastCache(0, std::string(8192, 'x')).ok());
+  EXPECT_EQ(file->Size().value(), 8192);
+  EXPECT_EQ(other->Size().value(), 0);
 }
 
 TEST_P(FileTest, AGapReadsAsZeros) {

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "base/random.h"
 #include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
@@ -174,6 +175,52 @@ TEST_F(VerdictsTest, ALaterLossOfItsMemberRevivesNoAcceptance) {
   EXPECT_FALSE(EndsAt(6, "members { id: 5 outcome: UNREACHABLE }"));
   EXPECT_TRUE(EndsAt(13, ""));
   EXPECT_EQ(verdicts_.Result().accepted(), 0);
+}
+
+TEST_F(VerdictsTest, ABystanderPreventsNoUndo) {
+  const std::string bystander = "members { accepted_ids: 2 acceptors { is_bystander: true } }";
+  EXPECT_FALSE(EndsAt(1, Listed("id: 1") + bystander));
+  EXPECT_FALSE(EndsAt(2, bystander));
+  EXPECT_TRUE(EndsAt(9, bystander));
+  EXPECT_TRUE(store::IsRefusal(verdicts_.Result()));
+}
+
+TEST_F(VerdictsTest, NeitherTheRefusalNorTheStopOfABystanderCounts) {
+  const std::string bystander = " { is_bystander: true report { prefixes: '/a/' ";
+  EXPECT_TRUE(
+      EndsAt(1, "members { applications" + bystander + "id: 1 refused_revision: 10 } } departed" +
+                    bystander +
+                    "id: 2 stops: true } } accepted_ids: 3 acceptors { is_bystander: true } }"));
+  EXPECT_EQ(verdicts_.Result().ShortDebugString(),
+            "revision: 10 accepted: 1 restarts { } refused { } pending { } gone { } canaries { }");
+}
+
+TEST_F(VerdictsTest, AnotherUserCannotHideARefusal) {
+  EXPECT_TRUE(EndsAt(1, absl::StrCat("members { applications { user: 'app' report { prefixes: "
+                                     "'/a/' id: 1 refused_revision: 10 } } "
+                                     "accepted_ids: 1 restart_ids: 1 acceptors { owner: ",
+                                     OwnerOf("eve"), " } }")));
+  EXPECT_EQ(verdicts_.Result().refused().count(), 1);
+}
+
+TEST_F(VerdictsTest, AnOlderMemberNamesNoOwners) {
+  EXPECT_FALSE(
+      EndsAt(1, "members { applications { user: 'app' report { prefixes: '/a/' id: 1 } } }"));
+  EXPECT_TRUE(EndsAt(2, "members { accepted_ids: 1 }"));
+}
+
+TEST_F(VerdictsTest, AnExpectedApplicationThatNeverAppearsIsGone) {
+  verdicts_.Expect(1, /*is_inherited=*/false);
+  EXPECT_FALSE(EndsAt(6, ""));
+  EXPECT_TRUE(EndsAt(7, ""));
+  EXPECT_TRUE(store::IsRefusal(verdicts_.Result()));
+}
+
+TEST_F(VerdictsTest, ANewLeaderThatSeesNoApplicationKnowsNothing) {
+  verdicts_.Expect(0, /*is_inherited=*/true);
+  EXPECT_FALSE(EndsAt(6, ""));
+  EXPECT_TRUE(EndsAt(7, ""));
+  EXPECT_TRUE(verdicts_.Result().is_late());
 }
 
 TEST_F(VerdictsTest, ANewcomerCountsOnceTheLostApplicationIsBack) {

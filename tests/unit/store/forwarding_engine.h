@@ -72,45 +72,82 @@ class ForwardingEngine : public Engine {
 };
 
 // Calls a function before each read, also of a view. The function can do what another thread might
-// do at this moment.
+// do at this moment. `breaks` is asked at each move of a cursor whether the cursor meets damage.
 class InterruptedEngine final : public ForwardingEngine {
  public:
-  InterruptedEngine(std::unique_ptr<Engine> engine, std::function<void()> interrupt)
-      : ForwardingEngine(std::move(engine)), interrupt_(std::move(interrupt)) {}
+  InterruptedEngine(std::unique_ptr<Engine> engine, std::function<void()> interrupt,
+                    std::function<bool()> breaks = nullptr)
+      : ForwardingEngine(std::move(engine)), faults_{std::move(interrupt), std::move(breaks)} {}
 
   absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
-    interrupt_();
+    faults_.interrupt();
     return ForwardingEngine::Get(family, key, on_value);
   }
   std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
-    interrupt_();
-    return ForwardingEngine::NewCursor(family, upper_bound);
+    faults_.interrupt();
+    return faults_.Wrap(ForwardingEngine::NewCursor(family, upper_bound));
   }
   std::shared_ptr<const Reader> NewView() const override {
-    return std::make_shared<InterruptedView>(ForwardingEngine::NewView(), interrupt_);
+    return std::make_shared<InterruptedView>(ForwardingEngine::NewView(), faults_);
   }
 
  private:
+  class BreakingCursor final : public Cursor {
+   public:
+    BreakingCursor(std::unique_ptr<Cursor> cursor, std::function<bool()> breaks)
+        : cursor_(std::move(cursor)), breaks_(std::move(breaks)) {}
+
+    void Seek(std::string_view target) override {
+      cursor_->Seek(target);
+      is_broken_ = breaks_();
+    }
+    void Next() override {
+      cursor_->Next();
+      is_broken_ = breaks_();
+    }
+    bool Valid() const override { return !is_broken_ && cursor_->Valid(); }
+    std::string_view key() const override { return cursor_->key(); }
+    std::string_view value() const override { return cursor_->value(); }
+    absl::Status status() const override {
+      return is_broken_ ? absl::DataLossError("a block is damaged") : cursor_->status();
+    }
+
+   private:
+    const std::unique_ptr<Cursor> cursor_;
+    const std::function<bool()> breaks_;
+    bool is_broken_ = false;
+  };
+
+  struct Faults {
+    std::unique_ptr<Cursor> Wrap(std::unique_ptr<Cursor> cursor) const {
+      if (!breaks) return cursor;
+      return std::make_unique<BreakingCursor>(std::move(cursor), breaks);
+    }
+
+    std::function<void()> interrupt;
+    std::function<bool()> breaks;
+  };
+
   class InterruptedView final : public Reader {
    public:
-    InterruptedView(std::shared_ptr<const Reader> view, std::function<void()> interrupt)
-        : view_(std::move(view)), interrupt_(std::move(interrupt)) {}
+    InterruptedView(std::shared_ptr<const Reader> view, Faults faults)
+        : view_(std::move(view)), faults_(std::move(faults)) {}
 
     absl::StatusOr<bool> Get(Family family, std::string_view key, OnValue on_value) const override {
-      interrupt_();
+      faults_.interrupt();
       return view_->Get(family, key, on_value);
     }
     std::unique_ptr<Cursor> NewCursor(Family family, std::string_view upper_bound) const override {
-      interrupt_();
-      return view_->NewCursor(family, upper_bound);
+      faults_.interrupt();
+      return faults_.Wrap(view_->NewCursor(family, upper_bound));
     }
 
    private:
     const std::shared_ptr<const Reader> view_;
-    const std::function<void()> interrupt_;
+    const Faults faults_;
   };
 
-  const std::function<void()> interrupt_;
+  const Faults faults_;
 };
 
 }  // namespace store

@@ -492,7 +492,9 @@ absl::StatusOr<std::unique_ptr<Engine>> StateScenario::OpenEngine(const std::str
   options.family_write_buffer_bytes = 64 << 10;
   options.block_bytes = 256;
   options.file_bytes = 512;
+  options.direct_bytes = 4 << 10;
   ASSIGN_OR_RETURN(std::unique_ptr<Engine> engine, RocksEngine::Open(options));
+  engine->NoteValuesCached(log_.size() % 2 == 0);
   return std::make_unique<InterruptedEngine>(std::move(engine), [this] { Interrupt(0.004); });
 }
 

@@ -2,7 +2,7 @@
 //
 // Runs random histories with transactions, leases, compactions, background work, flushes, crashes
 // and replays. Every answer, and every read at every revision, must equal those of the model. A
-// replay must give the same answers again.
+// replay must give the same answers again. A read that meets damage may only fail.
 
 #include <cstdlib>
 #include <filesystem>
@@ -111,7 +111,9 @@ class RandomHistory {
       machine_->CountStep();
       if (random_.Chance(0.5)) machine_->Flush();
     } else if (what < 88) {
-      CrashAndReplay();
+      const auto persisted = machine_->persisted_applied();
+      ReadUntilDamage();
+      CrashAndReplay(persisted);
     } else {
       CheckReads();
     }
@@ -122,7 +124,9 @@ class RandomHistory {
     options.index.cache_bytes = random_.Chance(0.5) ? 0 : 1 << 20;
     options.index.recent_bytes = random_.Chance(0.5) ? 0 : 100 << 10;
     options.index.counted_block_keys = 1 + static_cast<int64_t>(random_.Below(4));
-    auto machine = KvMachine::Open(ground_->Open(), options);
+    const auto breaks = [this] { return --moves_until_damage_ == 0; };
+    auto machine = KvMachine::Open(
+        std::make_unique<InterruptedEngine>(ground_->Open(), [] {}, breaks), options);
     ASSERT_TRUE(machine.ok()) << machine.status();
     machine_ = *std::move(machine);
   }
@@ -166,9 +170,18 @@ class RandomHistory {
     hash = machine_->state_hash();
   }
 
-  void CrashAndReplay() {
+  void ReadUntilDamage() {
+    const int64_t oldest = std::max<int64_t>(model_.compact_revision(), 1);
+    moves_until_damage_ = static_cast<int64_t>(random_.Between(1, 40));
+    for (int i = 0; i < 10 && moves_until_damage_ > 0; ++i) {
+      const int64_t at = oldest + random_.Below(model_.revision() - oldest + 1);
+      CheckRange("a", kZero, at);
+    }
+    moves_until_damage_ = 0;
+  }
+
+  void CrashAndReplay(const absl::StatusOr<raft::LogPosition>& persisted) {
     ++crashes_;
-    auto persisted = machine_->persisted_applied();
     ASSERT_TRUE(persisted.ok()) << persisted.status();
     machine_.reset();
     ground_->Crash();
@@ -199,6 +212,7 @@ class RandomHistory {
       CheckRange("a", kZero, at);
     }
     CheckRange("a", kZero, oldest);
+    CheckRange(requests_.Key(), requests_.Key(), oldest);
     CheckRange(requests_.Key(), "", oldest + random_.Below(model_.revision() - oldest + 1));
     CheckRefused(model_.revision() + 1, Error::kFutureRevision);
     if (oldest > 1) CheckRefused(oldest - 1, Error::kCompacted);
@@ -220,7 +234,9 @@ class RandomHistory {
     request.set_revision(revision);
     request.set_limit(random_.Below(6));
     etcdserverpb::RangeResponse response;
+    const bool may_fail = moves_until_damage_ > 0;
     const absl::Status status = machine_->Range(request, 3, &response);
+    if (may_fail && machine_->lost() && !status.ok()) return;
     ASSERT_TRUE(status.ok()) << status << " at " << revision;
     const auto expected = model_.Range(key, range_end, revision);
     EXPECT_EQ(response.count(), static_cast<int64_t>(expected.size())) << "at " << revision;
@@ -256,6 +272,8 @@ class RandomHistory {
   std::map<int64_t, uint32_t> kv_hashes_;
   int kv_hashes_compared_ = 0;
   int crashes_ = 0;
+  // The move of any cursor that brings this to 0 fails.
+  int64_t moves_until_damage_ = 0;
   int64_t compactions_done_ = 0;
 };
 

@@ -45,9 +45,9 @@ LoadHistory::LoadHistory(const base::Histogram* reads, const base::Histogram* wr
   CHECK(reads->bounds() == writes->bounds());
 }
 
-base::Duration LoadHistory::Sample(base::TimePoint now) {
+void LoadHistory::Sample(base::TimePoint now) {
   const base::Duration passed = now - sampled_at_;
-  if (passed < kInterval) return kInterval - passed;
+  if (passed < kInterval) return;
   sampled_at_ = now;
   // Not kInterval, because the process may have been paused.
   const double seconds = std::chrono::duration<double>(passed).count();
@@ -62,7 +62,6 @@ base::Duration LoadHistory::Sample(base::TimePoint now) {
   const std::lock_guard lock(mutex_);
   if (samples_.size() == kSamplesMax) samples_.pop_front();
   samples_.push_back(sample);
-  return kInterval;
 }
 
 std::vector<LoadSample> LoadHistory::samples() const {

@@ -35,8 +35,8 @@ class LoadHistory {
   // The histograms count durations. They must have the same bounds, and outlive this object.
   LoadHistory(const base::Histogram* reads, const base::Histogram* writes, base::TimePoint now);
 
-  // Takes a sample if one is due. Returns the time until the next one.
-  base::Duration Sample(base::TimePoint now);
+  // Takes a sample if one is due.
+  void Sample(base::TimePoint now);
   // Oldest first.
   std::vector<LoadSample> samples() const;
 

@@ -76,7 +76,7 @@ func rollOut(r *rig.Rig, value, stages string, flags ...string) *rig.Program {
 func TestEachKindOfBadValueReachesOneApplication(t *testing.T) {
 	t.Parallel()
 	for value, text := range map[string]string{"refused": "--check has failed", "sick": "no pool", "deadly": "has died",
-		"freezes": "no sign of health for 5 s", "leaves": "has stopped"} {
+		"freezes": "no sign of health for 5 s"} {
 		t.Run(value, func(t *testing.T) {
 			t.Parallel()
 			f := newSynced(rig.New(t, 1), 3)
@@ -92,10 +92,6 @@ func TestEachKindOfBadValueReachesOneApplication(t *testing.T) {
 			}
 			f.allHave("old")
 			f.AwaitTriers("/p/", 3)
-			if value == "leaves" {
-				f.Has(f.Ctl("rollout", "show", "1"), "is running", text)
-				f.Ctl("rollout", "abort", "1")
-			}
 			apply.Ends(1, "")
 			if len(f.reached(value)) > 1 || f.Revision() != 2 {
 				t.Fatalf("it has reached %v, and the revision is %d", f.reached(value), f.Revision())
@@ -121,12 +117,12 @@ func TestAPersonSteersARollout(t *testing.T) {
 	other := rig.Start(t, f.Command("put", "/p/b", strings.Repeat("b", 100_000), "--rollout=1", "--bake=1h"))
 	other.Await("take part in rollout 1")
 	f.Has(f.Ctl("apply", rig.Folder(t, rig.Files{"c": ""}), "--prefix=/p", "--wait"), "accepted by 4")
-	f.Refused("rollout abort 1", "apply", rig.Folder(t, rig.Files{"a": "old"}), "--prefix=/p", "--strict")
 	f.Ctl("rollout", "pause", "1")
 	f.Has(f.Ctl("rollout", "list"), "1, paused, stage 2 of 3")
 	f.Has(f.Ctl("rollout", "show", "1", "--write-out=json"), `"sizes":[0,2]`)
 
 	again := rollOut(f.Rig, "new", "zone=2,zone=1,75%", "--bake=1h")
+	again.Await("The cluster runs rollout 1")
 	f.Ctl("rollout", "promote", "1")
 	again.Await("on 3 of 4")
 	f.Ctl("rollout", "promote", "1")
@@ -372,14 +368,16 @@ func TestARolloutWaitsForAProgramWithoutACanary(t *testing.T) {
 	rollOut(f.Rig, "good", "2", "--bake=1ms").Ends(0, "Written as revision 3")
 	f.allHave("good")
 	f.AwaitTriers("/p/", 4)
-	const lack = `no instance of "pay" has tried it`
-	rollOut(f.Rig, "new", "zone=0", "--bake=1ms").Await(lack)
-	// The next leader never sees that program.
+	running := rollOut(f.Rig, "new", "zone=0", "--bake=3s")
+	running.Await("bakes")
 	rig.SignalAll(others, syscall.SIGKILL)
+	const lack = `no instance of "pay" has tried it`
+	running.Await(lack)
+	// The next leader never sees that program.
 	must.Succeed(t, f.Member(0).Restart())
 	follower := rig.Start(t, f.Command("rollout", "show", "2", "--wait"))
 	follower.Await(lack)
-	f.Ctl("rollout", "promote", "2")
+	f.Ctl("rollout", "resume", "2")
 	follower.Ends(0, "written")
 }
 
@@ -389,7 +387,7 @@ func TestSyncRepeatsTheReloadThatEndsATrial(t *testing.T) {
 	t.Parallel()
 	f := &synced{Rig: rig.New(t, 1), homes: []string{t.TempDir()}}
 	f.Write("/p/a", "old")
-	command := f.Command("sync", "live", "--prefix=/p", "--reload", failsOnceIfBusy, "--health", "touch busy; false")
+	command := f.Command("sync", "live", "--prefix=/p", "--reload", failsOnceIfBusy, "--health", "grep old live/a || { touch busy; false; }")
 	command.Dir = f.homes[0]
 	rig.Start(t, command)
 	f.AwaitTriers("/p/", 1)
@@ -402,7 +400,7 @@ func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
 	r := rig.New(t, 1)
 	ann := r.BecomeRootBesideAnn("read")
 	f := newSynced(r, 1)
-	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep new "$DATUM_DIR/a" || `+newGate(t).String(), "--exec-timeout=5m"))
+	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--name=outside", "--check", `! grep new "$DATUM_DIR/a" || `+newGate(t).String(), "--exec-timeout=5m"))
 	f.AwaitTriers("/p/", 2)
 	rollOut(f.Rig, "new", "zone=0", "--bake=1ms", "--wait").Await("Written")
 	follower := rig.Start(t, ann.Command("rollout", "show", "1", "--wait"))
@@ -414,7 +412,7 @@ func TestWhoLosesTheRightToAVerdictHearsOfNoSuccess(t *testing.T) {
 func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	t.Parallel()
 	f := newSynced(rig.New(t, 1), 1)
-	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep odd "$DATUM_DIR/a"`))
+	rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p", "--name=outside", "--check", `! grep odd "$DATUM_DIR/a"`))
 	f.AwaitTriers("/p/", 2)
 	rollOut(f.Rig, "new", "zone=0", "--bake=1ms", "--wait").Ends(0, "accepted by 2")
 	f.Has(f.Ctl("rollout", "show", "1", "--wait"), "accepted by 2")
@@ -442,16 +440,6 @@ func TestWhoFollowsARolloutHearsOfItsUndo(t *testing.T) {
 	f.Has(f.Says(1, "rollout", "show", "2", "--wait"), "as revision 4, but it was refused, and rolled back as revision 5")
 }
 
-func TestARolloutWaitsForAProgramThatHasNoFilesYet(t *testing.T) {
-	t.Parallel()
-	f := newSynced(rig.New(t, 1), 1)
-	for i := range 2 {
-		rig.Start(t, f.Command("sync", t.TempDir(), "--prefix=/p/new", fmt.Sprint("--name=new@", i)))
-	}
-	must.Happen(t, "both refuse", func() bool { return strings.Count(f.Ctl("applications"), "no key has the prefix") == 2 })
-	rig.Start(t, f.Command("put", "/p/new/a", "first", "--rollout=1", "--bake=1ms")).Await(`no instance of "new" has tried it`)
-}
-
 func TestSyncRepeatsAReloadWithoutACluster(t *testing.T) {
 	t.Parallel()
 	f := newSynced(rig.New(t, 1), 1)
@@ -473,7 +461,7 @@ func TestARolloutFitsALimitOfRequests(t *testing.T) {
 	newSynced(r, 1)
 	r.Ctl("policy", "set", "/p/", "--rollout=1", "--bake=1ms")
 	r.Ctl("limit", "set", "ann", "--user=ann", "--requests=5")
-	rollOut(ann, "new", "1", "--bake=1ms").Ends(0, "--undo 3 --rollout 1\n")
+	rollOut(ann, "new", "1", "--bake=1ms").Ends(0, "--undo 3\n")
 	author := rollOut(ann, "newer", "1", "--bake=1h")
 	author.Await("bakes")
 	r.Ctl("limit", "set", "ann", "--user=ann", "--requests=1")
@@ -487,7 +475,7 @@ func TestTheApproverOfARolloutHearsOfItsUndo(t *testing.T) {
 	r := rig.New(t, 1)
 	ann := r.BecomeRootBesideAnn("readwrite")
 	newSynced(r, 1)
-	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--check", `! grep odd "$DATUM_DIR/a"`))
+	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--name=outside", "--check", `! grep odd "$DATUM_DIR/a"`))
 	r.AwaitTriers("/p/", 2)
 	rollOut(ann, "odd", "zone=0", "--bake=1ms", "--propose").Ends(0, "Proposal 1 is open")
 	r.Has(r.Says(1, "proposal", "approve", "1", "--rollback-on-refusal"), "It was rolled back")

@@ -160,8 +160,9 @@ func TestWaitConcernsOnlyTheFollowersOfChangedKeysAndKeepsToRights(t *testing.T)
 	rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p", "--name=wide\x1b", "--check", `cd "$DATUM_DIR"; cat password; ! grep bad eu/a`))
 	frozen := rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/us", "--name=us"))
 	r.AwaitTriers("/p/", 2)
-	freeze(frozen)
 	r.Has(r.Ctl("apply", rig.Folder(t, rig.Files{"eu/a": "2", "us/a": "1"}), "--prefix=/p", "--wait"), "accepted by 1 application\n")
+	// Only now, because a member forgets an application that stays silent.
+	freeze(frozen)
 	r.Has(r.Says(1, "apply", rig.Folder(t, rig.Files{"a": "2"}), "--prefix=/p/us", "--rollback-on-refusal", briefly),
 		"No answer from us (root at ", "The change stays")
 

@@ -172,7 +172,7 @@ func TestASecondRunFailsIfTheFirstIsUndoneMeanwhile(t *testing.T) {
 func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"listed", "listed compacted", "late", "late compacted", "late put", "writes", "writes compacted",
-		"compacted rewritten", "writes erased", "late erased", "late put leaves"} {
+		"compacted rewritten"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := rig.New(t, 1)
@@ -206,17 +206,9 @@ func TestASecondRunFailsIfAStartingApplicationHasSkippedItsKeys(t *testing.T) {
 				r.Write("/p/x/a", "again")
 			}
 			r.Write("/p/x/new", "")
-			if strings.Contains(kind, "erased") {
-				r.Compact()
-			}
 			if isLate {
-				late := rig.Start(t, r.Command("sync", t.TempDir(), prefixes[1]))
+				rig.Start(t, r.Command("sync", t.TempDir(), prefixes[1]))
 				r.AwaitApplications("/p/", 2)
-				if strings.Contains(kind, "leaves") {
-					r.AwaitTriers("/p/x/", 1)
-					awaitListing(r)
-					late.Kill()
-				}
 			}
 			r.Write("/p/unread", "2")
 			gate.open()

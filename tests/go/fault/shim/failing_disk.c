@@ -5,6 +5,7 @@
 //   sync-error   fsync and fdatasync of files in .../log/ fail with EIO
 //   write-error  pwrite to files in .../log/ fails with EIO
 //   sync-lies    fsync and fdatasync report success and do nothing
+//   no-direct    pwrite to files with O_DIRECT fails with EINVAL
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -62,6 +63,10 @@ int fsync(int file) {
 ssize_t pwrite(int file, const void* bytes, size_t length, off_t offset) {
   if (ordered("write-error") && is_of_the_log(file)) {
     errno = EIO;
+    return -1;
+  }
+  if (ordered("no-direct") && (fcntl(file, F_GETFL) & O_DIRECT) != 0) {
+    errno = EINVAL;
     return -1;
   }
   return syscall(SYS_pwrite64, file, bytes, length, offset);

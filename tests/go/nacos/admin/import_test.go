@@ -10,12 +10,14 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	configuration "datum.dev/tests/configuration/rig"
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
 )
@@ -44,6 +46,23 @@ func TestImportOfAFile(t *testing.T) {
 	r.has(r.ctl(0, file, "--namespace=dev"), "3 unchanged", "Nothing was written")
 	r.has(r.ctl(1, file+".absent"), "No such file")
 	r.has(r.ctl(1, file, "--all-namespaces"), "needs a URL")
+}
+
+func TestNoWayOfNacosWritesPlainTextWhereASecretBelongs(t *testing.T) {
+	r, keys := newRig(t), configuration.Identities(t, "own", "spare")
+	r.ctl(0, r.fileOf(r.zipOf("other/a", "b")), "--namespace=dev")
+	r.datumctl(0, "policy", "set", prefix+"dev/G/", "--recipients-file="+keys+"all.pub")
+	const publish = "POST /v1/cs/configs?tenant=dev&group=G&dataId=db.json&type=json&content="
+	plain, before := r.zipOf("G/db.json", configuration.Marker), r.revision()
+	for _, refusal := range []string{r.ctl(1, r.fileOf(plain), "--namespace=dev"),
+		r.upload(400, "namespace=dev", plain), r.call(400, publish+configuration.Marker)} {
+		r.has(refusal, "is not sealed")
+		configuration.HasNoSecret(t, "the refusal", refusal)
+	}
+	r.equal(r.revision(), before)
+	sealed := configuration.Aged(t, configuration.Marker, keys+"all", "-a")
+	r.call(200, publish+url.QueryEscape(sealed))
+	r.equal(r.get("/v1/cs/configs?tenant=dev&group=G&dataId=db.json"), sealed)
 }
 
 func TestABadArchiveWritesNothing(t *testing.T) {

@@ -25,7 +25,7 @@ func storeOn(t *testing.T, member *launcher.Member, mebibytes int) Store {
 
 // fillAndRelease writes more than a segment of the log, and waits until only the last one is left.
 func fillAndRelease(t *testing.T, member *launcher.Member, store Store) {
-	member.AwaitLog(t, "cluster format in use format=7")
+	member.AwaitLog(t, "cluster format in use format=8")
 	must.Succeed(t, store.Fill(t.Context()))
 	must.Succeed(t, store.Age(t.Context(), 0))
 	must.Happen(t, "the release of the log", func() bool {

@@ -329,7 +329,7 @@ var situations = []situation{
 		s := newSite(t, datum(), 1)
 		disk := s.hosts[0].data()
 		must.Succeed(t, os.Mkdir(disk, 0o700))
-		must.Succeed(t, syscall.Mount("none", disk, "tmpfs", 0, "size=250m"))
+		must.Succeed(t, syscall.Mount("none", disk, "tmpfs", 0, "size=200m"))
 		t.Cleanup(func() { must.Succeed(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
 		s.start(s.hosts...)
 		s.write(20)

@@ -22,7 +22,7 @@ func TestTheVersionNamesTheCommitAndTheFormats(t *testing.T) {
 	output, err := exec.Command(launcher.ServerBinary(), "--version").Output()
 	must.Succeed(t, err)
 	wanted := `^etcd Version: 3\.7\.4\nDatum Version: \d+\.\d+\.\d+\n` +
-		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 7\n$`
+		`Git SHA: ([0-9a-f]{12}(-modified)?|unknown)\nFormats: 0 to 8\n$`
 	if !regexp.MustCompile(wanted).Match(output) {
 		t.Errorf("--version prints\n%s", output)
 	}
@@ -32,8 +32,8 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 3)
 	for _, member := range cluster.Members {
-		member.AwaitLog(t, "cluster format in use format=7")
-		for _, name := range []string{"format-7", "lock/lock"} {
+		member.AwaitLog(t, "cluster format in use format=8")
+		for _, name := range []string{"format-8", "lock/lock"} {
 			_, err := os.Stat(filepath.Join(member.DataDir(), name))
 			must.Succeed(t, err)
 		}
@@ -51,7 +51,7 @@ func TestANewClusterGetsTheNewestFormat(t *testing.T) {
 	must.Happen(t, "the status shows the stopped member", func() bool {
 		return strings.Contains(ctl.Output(t, "cluster", "status"), "n3, not connected")
 	})
-	if said := ctl.Output(t, "cluster", "upgrade"); said != "Cluster format is already 7\n" {
+	if said := ctl.Output(t, "cluster", "upgrade"); said != "Cluster format is already 8\n" {
 		t.Errorf("cluster upgrade said %q", said)
 	}
 }
@@ -60,7 +60,7 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	t.Parallel()
 	cluster := launcher.ForTest(t, 3, "--log-reserve-bytes=1", "--snapshot-catchup-entries=1")
 	client, wiped := cluster.Member(0).ClientFor(t), cluster.Member(2)
-	wiped.AwaitLog(t, "cluster format in use format=7")
+	wiped.AwaitLog(t, "cluster format in use format=8")
 	must.Succeed(t, wiped.Stop())
 	must.Succeed(t, wiped.Wipe())
 	// The first segment of the log has the entry that raised the format.
@@ -83,7 +83,7 @@ func TestAMemberThatGetsASnapshotStatesItsFormat(t *testing.T) {
 	}
 	must.Succeed(t, wiped.Restart())
 	wiped.AwaitLog(t, "snapshot received")
-	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-7"))
+	_, err := os.Stat(filepath.Join(wiped.DataDir(), "format-8"))
 	must.Succeed(t, err)
 }
 
@@ -108,7 +108,7 @@ func TestAnUnfinishedRaiseIsShownAndCanBeFinished(t *testing.T) {
 	t.Parallel()
 	cluster := stoppedInFormat1(t)
 	first := cluster.Member(0)
-	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-7"), nil, 0o600))
+	must.Succeed(t, os.WriteFile(filepath.Join(first.DataDir(), "format-8"), nil, 0o600))
 	must.Succeed(t, cluster.RestartAll())
 	ctl := first.Datumctl()
 	waitForConnections(t, first)
@@ -152,9 +152,9 @@ func TestAServerLeavesANewerDirectoryAsItIs(t *testing.T) {
 	must.Succeed(t, setLogVersion(3))
 	expectRefusal("has a later version of the log's format")
 	must.Succeed(t, setLogVersion(2))
-	stated := filepath.Join(member.DataDir(), "format-8")
+	stated := filepath.Join(member.DataDir(), "format-9")
 	must.Succeed(t, os.WriteFile(stated, nil, 0o600))
-	expectRefusal("has format 8")
+	expectRefusal("has format 9")
 	must.Succeed(t, os.Remove(stated))
 
 	must.Succeed(t, member.Restart())

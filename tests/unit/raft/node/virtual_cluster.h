@@ -23,7 +23,7 @@ struct VirtualMember {
         inbox(options.inbox_publishes_max, options.inbox_bytes_max),
         driver(options, NodeStart{},
                {&inbox, &sender, &log, &log_writer, &applier, &publishes, &answers, &reads,
-                &fetches, &snapshots},
+                [this](auto fetch) { fetches.Push({fetch}); }, &snapshots},
                now, [this](const NodeStatus& status) { statuses.push_back(status); }) {
     driver.set_on_step([this](const CoreView& before, const Effects& effects) {
       CheckInvariants(driver.core());

@@ -9,6 +9,30 @@
 namespace server {
 namespace {
 
+TEST_F(ServicesTest, GetsThatArriveTogetherShareARoundAndKeepTheirDeadlines) {
+  struct LoopCall : FakeCall {
+    void AfterOthers(const std::function<void()>& job) const override { later = job; }
+    mutable std::function<void()> later;
+    std::optional<absl::Status> ended;
+  };
+  etcdserverpb::RangeRequest get;
+  get.set_key("k");
+  const auto& range = std::get<rpc::UnaryHandler>(*registry_.Find("/etcdserverpb.KV/Range"));
+  const auto ask_all = [&] {
+    std::array<LoopCall, 3> calls;
+    calls[1].until = clock_.Now() + std::chrono::milliseconds(1);
+    for (LoopCall& call : calls)
+      range(call, get.SerializeAsString(),
+            [&](absl::Status got, std::string) { call.ended = got; });
+    calls[0].later();
+    return std::array{calls[0].ended->ok(), calls[1].ended->ok(), calls[2].ended->ok()};
+  };
+  EXPECT_EQ(ask_all(), (std::array{true, true, true}));
+  EXPECT_EQ(std::exchange(replica_.reads, 0), 1);
+  replica_.on_read_index = [&] { clock_.now += std::chrono::milliseconds(2); };
+  EXPECT_EQ(ask_all(), (std::array{true, false, true}));
+}
+
 TEST_F(ServicesTest, PutsAreRefusedBeforeTheLogWhileADiskIsFull) {
   etcdserverpb::AlarmMember& full = state_.raised.emplace_back();
   full.set_alarm(etcdserverpb::NOSPACE);

@@ -76,7 +76,6 @@ class SnapshotTransferTest : public testing::Test {
         },
         [](uint64_t) {});
     receiver_->Start();
-    sender_->Start();
   }
   ~SnapshotTransferTest() override {
     sender_->Stop();
@@ -263,7 +262,6 @@ TEST_F(SnapshotTransferTest, AVoterDoesNotWaitForLearners) {
       },
       [](NodeId peer) { return PeerAddress{"127.0.0.1:1", {}, peer != NodeId(9)}; },
       [](uint64_t) {});
-  sender.Start();
   for (uint64_t peer = 1; peer <= 9; ++peer)
     sender.SendSnapshot(NodeId(peer), Term(5), [](auto) {});
   ASSERT_EQ(go_on.wait_for(std::chrono::minutes(1)), std::future_status::ready);
@@ -284,7 +282,6 @@ TEST_F(SnapshotTransferTest, ASecondTransferToTheSamePeerIsRefused) {
         return PeerAddress{"127.0.0.1:1", {}};
       },
       [](uint64_t) {});
-  slow->Start();
   slow->SendSnapshot(NodeId(2), Term(5), [&](auto outcome) { first.set_value(outcome); });
   bool refused = false;
   slow->SendSnapshot(NodeId(2), Term(5), [&](auto outcome) { refused = !outcome.ok(); });

@@ -40,7 +40,7 @@ class ServerMetricsTest : public testing::Test {
     MetricsPage page = metrics_.Page();
     WritePolicyMetrics(nullptr, &page);
     WriteNacosMetrics(nullptr, &page);
-    WriteApplicationMetrics({}, &page);
+    WriteApplicationMetrics({}, {}, &page);
     return page.Describe();
   }
 

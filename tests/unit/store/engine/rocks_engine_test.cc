@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/random.h"
 #include "gtest/gtest.h"
 #include "store/engine/rocks_offline.h"
 #include "store/format/keys.h"
@@ -55,6 +56,28 @@ TEST(RocksEngineTest, AFlushCountsOnlyAfterItsCallback) {
   EXPECT_EQ(ValueOf(*Open(crashed).value(), Family::kDatum, "a"), "(none)");
   crash();
   EXPECT_EQ(ValueOf(*Open(crashed).value(), Family::kDatum, "a"), "1");
+}
+
+TEST(RocksEngineTest, TablesThatAreWrittenPastTheCacheHaveTheirValuesAndChecksums) {
+  const std::string directory = Directory("direct");
+  auto engine = RocksEngine::Open({.directory = directory, .direct_bytes = 8 << 10}).value();
+  engine->NoteValuesCached(true);
+  base::Random random(1);
+  std::vector<std::string> values(200);
+  for (size_t i = 0; i < values.size(); ++i) {
+    for (uint64_t left = random.Below(10'000); left > 0; --left) values[i] += random.Below(256);
+    Put(engine.get(), Family::kValue, RevisionKey({static_cast<int64_t>(i), 0}), values[i]);
+    if (random.Chance(0.1)) engine->Flush();
+  }
+  engine->Flush();
+  engine.reset();
+  engine = Open(directory).value();
+  EXPECT_TRUE(engine->CheckFiles().ok());
+  EXPECT_GT(engine->ScrubStep(1 << 30).value().bytes, 0);
+  for (size_t i = 0; i < values.size(); ++i) {
+    const std::string key = RevisionKey({static_cast<int64_t>(i), 0});
+    EXPECT_TRUE(ValueOf(*engine, Family::kValue, key) == values[i]) << i;
+  }
 }
 
 TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {

@@ -20,6 +20,7 @@
 #include "store/clock/steps.h"
 #include "store/format/state_format.h"
 #include "store/history/retention_pass.h"
+#include "tests/unit/store/forwarding_engine.h"
 #include "tests/unit/store/machine_driver.h"
 
 namespace store {
@@ -230,6 +231,30 @@ TEST_F(OlderFormatTest, AStepFromALaggingFollowerHidesNoWrite) {
   EXPECT_TRUE(absl::IsOutOfRange(RevisionAt(kStartMs + kMinuteMs + 1).status()));
 }
 
+TEST_F(HistoryReadsTest, APageOfNewKeysDoesNotReadTheChangesOfOtherPages) {
+  constexpr int kKeysOfPage = 1000;
+  Write("first", "");
+  InternalRaftRequest request;
+  for (int i = 0; i < 5 * kKeysOfPage; ++i)
+    request.mutable_txn()->add_success()->mutable_request_put()->set_key(absl::StrCat(10'000 + i));
+  ASSERT_TRUE(driver_.Apply(request).status.ok());
+  int moves = 0;
+  const auto count = [&] { return ++moves < 0; };
+  ASSERT_TRUE(
+      driver_->Install(std::make_unique<InterruptedEngine>(
+                           driver_.CopyOfState(), [] {}, count))
+          .ok());
+  config::ReadRequest wanted;
+  wanted.set_key("10000");
+  wanted.set_range_end(absl::StrCat(10'000 + kKeysOfPage));
+  wanted.mutable_at()->set_revision(2);
+  config::ReadResponse page;
+  moves = 0;
+  ASSERT_TRUE(ReadMoment(*CurrentView(), Caller::Server(), wanted, &page).ok());
+  EXPECT_EQ(page.datums_size(), 0);
+  EXPECT_LT(moves, 2 * kKeysOfPage);
+}
+
 TEST_F(HistoryReadsTest, APlannedRollbackLeadsToTheOldStateWithPagesOfAnySize) {
   using Keys = std::map<std::string, std::string>;
   base::Random random(1);
@@ -242,10 +267,14 @@ TEST_F(HistoryReadsTest, APlannedRollbackLeadsToTheOldStateWithPagesOfAnySize) {
     Write(key, deletes ? std::nullopt : std::optional(keys[key] = absl::StrCat(random.Below(3))));
     states.push_back(keys);
   }
+  std::string page_end;
   const auto read = [&](config::ReadRequest wanted) -> absl::StatusOr<config::ReadResponse> {
     wanted.set_limit(1 + static_cast<int>(random.Below(4)));
+    // A read beyond the end of the plan's page would make the plan quadratic.
+    EXPECT_LE(wanted.range_end(), page_end);
     config::ReadResponse page;
     RETURN_IF_ERROR(ReadMoment(*CurrentView(), Caller::Server(), wanted, &page));
+    if (!page.next().empty()) page_end = page.next();
     return page;
   };
   for (int revision = 1; revision < 61; ++revision) {
@@ -259,6 +288,7 @@ TEST_F(HistoryReadsTest, APlannedRollbackLeadsToTheOldStateWithPagesOfAnySize) {
     std::string last;
     do {
       config::RollbackResponse page;
+      page_end = request.range_end();
       ASSERT_TRUE(common::PlanRollback(request, read, [](int64_t) { return true; }, &page).ok());
       for (const config::RollbackStep& step : page.steps()) {
         ASSERT_LT(std::exchange(last, step.edit().key()), step.edit().key());

@@ -2,6 +2,9 @@
 
 #include "store/index/datum_cache.h"
 
+#include <unistd.h>
+
+#include <fstream>
 #include <map>
 #include <memory>
 #include <optional>
@@ -92,6 +95,22 @@ TEST(DatumCacheTest, EqualsAMapForTheKeysThatItHas) {
     cache.Update(key, datum, revision);
   }
   EXPECT_GT(cache.uses().hits, 10'000u);
+}
+
+TEST(DatumCacheTest, ItsTableGrowsWithTheKeysAndLosesNone) {
+  const auto resident_pages = [] {
+    size_t pages = 0;
+    std::ifstream("/proc/self/statm") >> pages >> pages;
+    return pages;
+  };
+  const size_t before = resident_pages();
+  DatumCache cache(size_t{4} << 30);
+  // The whole table has 256 MiB. Sanitizers keep an eighth of that for themselves.
+  EXPECT_LT(resident_pages(), before + (64 << 20) / sysconf(_SC_PAGESIZE));
+  constexpr int kKeys = 50'000;
+  for (int i = 0; i < kKeys; ++i) cache.Update(std::to_string(i), "datum", 1);
+  for (int i = 0; i < kKeys; ++i)
+    ASSERT_EQ(cache.Find(std::to_string(i), 1, [](std::string_view) {}), true) << i;
 }
 
 TEST(DatumCacheTest, TheCallbackMayChangeTheCache) {

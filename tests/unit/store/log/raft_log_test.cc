@@ -81,7 +81,7 @@ TEST(RaftLogOnDiskTest, ALogThatIsHardlyUsedReservesItsSpareAndWritesFewZeros) {
   log = RaftLog::Open(&files, options, &contents).value();
   write(20);
   EXPECT_EQ(file("0000000000000001.log").st_size, 64 << 10);
-  EXPECT_EQ(file("0000000000000002.log").st_size, 1 << 20);
+  EXPECT_EQ(file("0000000000000002.log").st_size, 128 << 10);
   log->Restart({Term(1), Index(100)});
   EXPECT_EQ(file("0000000000000003.log").st_size, 64 << 10);
 }
@@ -94,16 +94,16 @@ TEST(RaftLogOnDiskTest, ZerosAreWrittenOnlyWhileBatchesAreSmall) {
   RaftLogContents contents;
   const auto log = RaftLog::Open(&files, options, &contents).value();
   uint64_t index = 0;
-  const auto has_spare_after = [&](size_t command_bytes) {
+  const auto has_zeros_after = [&](size_t command_bytes) {
     for (size_t bytes = 0; bytes < 3 * options.segment_bytes; bytes += command_bytes) {
       log->Append(std::vector<EntryRef>{MakeEntry(1, ++index, std::string(command_bytes, 'x'))});
       log->Sync();
       EXPECT_TRUE(log->PrepareSegment().ok());
     }
-    return files.Open(options.directory + "/spare", false).ok();
+    return files.Open(options.directory + "/spare", false).value()->Size().value() > 0;
   };
-  EXPECT_FALSE(has_spare_after(100'000));
-  EXPECT_TRUE(has_spare_after(10'000));
+  EXPECT_FALSE(has_zeros_after(100'000));
+  EXPECT_TRUE(has_zeros_after(10'000));
 }
 
 TEST_F(RaftLogTest, UsesTheSpareOfTheLastBootUnlessThatHasAHeader) {
@@ -237,8 +237,8 @@ TEST_F(RaftLogTest, AValueIsNeverReadAsABatch) {
   Open();
   // A value that contains a complete batch, which begins at a sector.
   const EntryRef inner = MakeEntry(9, 9, "inner");
-  const std::string forged =
-      raft_log_format::EncodeBatch(12345, 99, Term(0), std::vector<EntryRef>{inner});
+  std::string forged;
+  raft_log_format::AppendBatch(12345, 99, Term(0), std::vector<EntryRef>{inner}, &forged);
   std::string value(512 - raft_log_format::kBatchHeaderBytes - raft_log_format::kRecordHeaderBytes,
                     'p');
   value += forged;

@@ -50,6 +50,7 @@ class CompactionTest : public ::testing::Test {
     numbers_.compact_revision = revision;
     numbers_.compacted_at = numbers_.revision;
     compaction_.Request(revision, numbers_.revision);
+    compaction_.NoteKeptAfter(numbers_.revision);
   }
 
   void Finish() {
@@ -116,6 +117,18 @@ TEST_F(CompactionTest, ALaterWriteKeepsTheVersionThatItReplaces) {
   Compact(3);
   Finish();
   EXPECT_EQ(Records(Family::kKept), 0) << "revisions below 3 cannot be read any more";
+}
+
+TEST_F(CompactionTest, ACompactionToThePreviousRoundReadsNoChanges) {
+  for (int i = 2; i <= 10; ++i) Put("a", "a" + std::to_string(i));
+  Compact(5);
+  Finish();
+  for (int i = 11; i <= 100; ++i) Put("a", "a" + std::to_string(i));
+  Compact(10);
+  ASSERT_TRUE(compaction_.Step(1).ok());
+  ASSERT_TRUE(compaction_.Step(1).ok());
+  EXPECT_EQ(compaction_.dropped_to()->load(), 10);
+  EXPECT_EQ(ValueAt("a", 10), "a10");
 }
 
 TEST_F(CompactionTest, EveryRevisionReadsTheSameAtEachStep) {
@@ -191,6 +204,7 @@ TEST_F(CompactionTest, AMissingVersionIsDataLoss) {
   engine_.DropKeysBelow(Family::kRevision, RevisionKey({3, 0}));
   EXPECT_EQ(ValueAt(engine_, "a", 2).status().code(), absl::StatusCode::kDataLoss);
   Compact(2);
+  ASSERT_TRUE(compaction_.Step(100).ok()) << "the scan only finds the version's revision";
   absl::StatusOr<bool> more = compaction_.Step(10);
   EXPECT_EQ(more.status().code(), absl::StatusCode::kDataLoss);
   EXPECT_EQ(compaction_.dropped_to()->load(), kNeverCompacted) << "no versions are dropped";

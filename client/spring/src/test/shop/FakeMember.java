@@ -52,6 +52,7 @@ final class FakeMember implements AutoCloseable {
   private StreamObserver<ReportResponse> reporter;
   private ReportRequest report = ReportRequest.getDefaultInstance();
   private Map<String, String> tried;
+  private ReportResponse firstResponse = ReportResponse.getDefaultInstance();
   private long rollouts;
   private boolean isDown;
   private boolean isStandby;
@@ -96,16 +97,25 @@ final class FakeMember implements AutoCloseable {
   /** Begins a trial, and returns the report that accepts or fails it. */
   synchronized ReportRequest tryOut(Map<String, String> values) {
     await("an application that tries", ReportRequest::getTries);
-    tried = values;
-    Trial.Builder trial = Trial.newBuilder().setRollout(++rollouts).setBasedOn(writes.size());
-    values.forEach(
-        (key, value) -> trial.addChangesBuilder().setKey(bytes(key)).setValue(bytes(value)));
-    tell(trial);
+    tell(trialOf(values));
     return await(
         "the trial",
         it ->
             it.getRollout() == rollouts
                 && (it.getTriedMs() > 0 || !it.getTrialFailure().isEmpty()));
+  }
+
+  /** The next application starts with this trial. */
+  synchronized void tryAtStart(Map<String, String> values) {
+    firstResponse = ReportResponse.newBuilder().setTrial(trialOf(values)).build();
+  }
+
+  private Trial.Builder trialOf(Map<String, String> values) {
+    tried = values;
+    Trial.Builder trial = Trial.newBuilder().setRollout(++rollouts).setBasedOn(writes.size());
+    values.forEach(
+        (key, value) -> trial.addChangesBuilder().setKey(bytes(key)).setValue(bytes(value)));
+    return trial;
   }
 
   /** Ends the trial, and returns the verdict on the stored keys. */
@@ -277,6 +287,8 @@ final class FakeMember implements AutoCloseable {
     public StreamObserver<ReportRequest> report(StreamObserver<ReportResponse> call) {
       synchronized (FakeMember.this) {
         reporter = call;
+        call.onNext(firstResponse);
+        firstResponse = ReportResponse.getDefaultInstance();
       }
       return stream(call, request -> report = reporter == call ? request : report);
     }

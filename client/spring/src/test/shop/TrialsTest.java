@@ -4,6 +4,7 @@ package shop;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.datum.shaded.client.applicationspb.ReportRequest;
@@ -146,6 +147,32 @@ class TrialsTest extends Rig {
     assertAccepted(member.await("the stop", ReportRequest::getStops));
     assertTrue(isCached(fileWith("hello", "")));
     assertFalse(isCached(fileWith("trial", "")));
+  }
+
+  static class FailingRunner implements CommandLineRunner {
+    @Override
+    public void run(String... arguments) {
+      throw new UnsupportedOperationException("it quotes a secret");
+    }
+  }
+
+  @Test
+  void startWithTrialNeedsRestartAfterAbort() {
+    member.tryAtStart(shopWith("early", "threads: 9"));
+    start(FLAGS, Shop.class, Moody.class);
+    assertEquals("early 1", Shop.offer(application));
+    var healthy = member.await("a sign of health", it -> it.getTriedMs() > 1 && !it.getStarts());
+    assertEquals("", healthy.getNeedsRestart());
+    assertEquals("threads", assertAccepted(member.abort()).getNeedsRestart());
+  }
+
+  @Test
+  void runnerThatFailsRefusesTheTrialOfItsStart() {
+    member.tryAtStart(shopWith("early", ""));
+    assertThrows(RuntimeException.class, () -> start(FLAGS, Shop.class, FailingRunner.class));
+    assertEquals(
+        "the start has failed with java.lang.UnsupportedOperationException",
+        member.await("the stop", it -> it.getStops()).getTrialFailure());
   }
 
   @Test

@@ -133,6 +133,22 @@ TEST_F(InstallerTrialTest, ARefusedTrialIsNotTriedAgain) {
   EXPECT_EQ(Loaded(), "11,");
 }
 
+TEST_F(InstallerTrialTest, AnOldTroubleCountsOnlyAfterTheCheckHasPassed) {
+  wanted_.health = "[ ! -e ill ]";
+  Shell("touch ill");
+  EXPECT_EQ(Try(TrialOf(1, "a", "2")), "");
+  for (const char* event : {"true", "rm ill", "touch ill"}) {
+    EXPECT_EQ(report().trial_failure(), "");
+    Shell(event);
+    EXPECT_TRUE(ChecksHealthAfter(1));
+  }
+  EXPECT_NE(report().trial_failure(), "");
+  installer_->LeaveTrial();
+  EXPECT_EQ(Try(TrialOf(2, "a", "2")), "");
+  EXPECT_TRUE(ChecksHealthAfter(1));
+  EXPECT_NE(report().trial_failure(), "") << "the harm of a trial is no old trouble";
+}
+
 TEST_F(InstallerTrialTest, HealthIsCheckedEachSecondOfATrial) {
   EXPECT_FALSE(ChecksHealthAfter(5));
   wanted_.health = "[ ! -e ill ] || { echo no pool; exit 1; }";

@@ -133,7 +133,7 @@ TEST_F(SyncedFolderTest, ARefusedDeleteEndsNoWatcher) {
 }
 
 TEST_F(SyncedFolderTest, NoFolderKeepsRefusedFilesOrLosesWhatTheCheckHasMade) {
-  wanted_.check = R"(cd "$DATUM_DIR" && ! grep -r bad . && echo "$DATUM_DIR" >where &&
+  wanted_.check = R"(cd "$DATUM_DIR" && ! grep -r refused . && echo "$DATUM_DIR" >where &&
                      ln -s nowhere link && chmod 750 .)";
   // A name changes between a file and a folder while the folders take turns.
   for (const std::string name : {"a", "a", "a/b", "a/b", "a", "c"}) {
@@ -143,9 +143,9 @@ TEST_F(SyncedFolderTest, NoFolderKeepsRefusedFilesOrLosesWhatTheCheckHasMade) {
     EXPECT_EQ(RunOnce(), "");
     EXPECT_EQ(Shell("cd live; stat -c %a .; find . -type f | sort; cat \"$(cat where)\"/" + name),
               "750\n./" + name + "\n./where\ngood");
-    Write({{name, "bad"}});
+    Write({{name, "refused"}});
     EXPECT_NE(RunOnce(), "");
-    EXPECT_EQ(Shell("grep -r bad . || true"), "")
+    EXPECT_EQ(Shell("grep -r refused . || true"), "")
         << "a program that has resolved the link reads it";
     EXPECT_LE(std::stoi(Shell("find .live.datum -type f | wc -l")), 4) << "two copies of two files";
   }

@@ -19,5 +19,27 @@ TEST(UnifiedDiffTest, ShowsNewDeletedAndBinaryValues) {
   EXPECT_EQ(UnifiedDiff("k", "a", "\xff"), "Binary files a/k and b/k differ\n");
 }
 
+TEST(UnifiedDiffTest, MasksAllButNamesSwitchesAndShortNumbers) {
+  const auto masked = [](const std::string& name, const std::string& line) {
+    const std::string diff = UnifiedDiff(name, std::nullopt, line + "\n", DiffShows::kNames);
+    return diff.substr(diff.find("@@\n+") + 4);
+  };
+  for (const char* line : {"db:", "  - pool: 20", "on: true\r", "  \"wait\": 1.5s,", "}", "key: |"})
+    EXPECT_EQ(masked("a.yaml", line), line + std::string("\n"));
+  EXPECT_EQ(masked("a.properties", "db.pool = 5"), "db.pool = 5\n");
+  EXPECT_EQ(masked("a.properties", "db.url=x://u:p@h"), "db.url=***\n");
+  EXPECT_EQ(masked("a.yaml", "  pin: 1234"), "  pin: ***\n");
+  EXPECT_EQ(masked("a.json", R"("a": {"password": "p"})"), "\"a\": ***\n");
+  for (const char* name : {"a.yaml", "a.json", "a.properties", "password"}) {
+    for (const char* line : {"# old: p", "cGFzcw==", "cGFzc3c=", "1234", "\xc3\xa4: p", "{a: p}"})
+      EXPECT_EQ(masked(name, line), "***\n") << name << " " << line;
+  }
+  EXPECT_EQ(masked("password", "a=b: c"), "***\n");
+  EXPECT_EQ(masked("a.properties", "pem=a\\\n  last=\\\nb=c\nn=1"),
+            "pem=***\n+  ***\n+***\n+n=1\n");
+  EXPECT_EQ(masked("a.yaml", "- t: |\n    a: b\n\n    c: 1\n  n: 1\n- |\n  d: e\nm:\n  n: 1"),
+            "- t: |\n+    ***\n+\n+    ***\n+  n: 1\n+- |\n+  ***\n+m:\n+  n: 1\n");
+}
+
 }  // namespace
 }  // namespace client

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "store/format/keys.h"
@@ -60,6 +61,31 @@ TEST(ApplicationTableTest, CountsEachApplicationOnceAndListsThoseThatNeedARestar
     EXPECT_EQ(table.List(request, {}, {}, now).applications().rbegin()->report().needs_restart(),
               guards ? "server.port" : "...");
   }
+}
+
+TEST(ApplicationTableTest, AListingForSomeKeysTellsReadersFromBystanders) {
+  ApplicationTable table;
+  const auto add = [&](uint64_t id, const char* prefix, const char* read, bool starts = false) {
+    ApplicationTable::Entry entry;
+    auto* const report = entry.application.mutable_report();
+    report->set_id(id);
+    report->add_prefixes(prefix);
+    report->add_read_keys(base::Crc32c(read));
+    report->set_accepted_revision(7);
+    report->set_starts(starts);
+    table.Set(std::make_shared<LoneStream>(), entry);
+  };
+  add(1, "/a/", "/a/changed");
+  add(2, "/a/", "/a/other");
+  add(3, "/between/", "/between/other");
+  add(4, "/a/", "/a/changed", /*starts=*/true);
+  ListRequest request;
+  request.set_key("/a/changed");
+  request.set_range_end("/d");
+  request.set_revision(7);
+  for (const char* key : {"/a/changed", "/c/changed"}) request.add_keys(key);
+  EXPECT_EQ(table.List(request, {}, {}, {}).ShortDebugString(),
+            "accepted_ids: 1 accepted_ids: 2 acceptors { } acceptors { is_bystander: true }");
 }
 
 TEST(ApplicationTableTest, ACanaryOfAnEndedRolloutHasNoAcceptance) {

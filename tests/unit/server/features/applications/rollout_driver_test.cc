@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A driver and the real apply, under a virtual time. Steps are lost, late and repeated, leaders
-// change, a person pauses, and a supervisor restarts each application that ends.
+// change, a person pauses, and a supervisor restarts each application that ends. The cluster has
+// format 7, so no seat changes hands. team_model_test.cc has the newest format.
 
 #include "server/features/applications/rollout_driver.h"
 
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/random.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/features/applications/seats.h"
 #include "tests/unit/store/text_commands.h"
 
 namespace server {
 namespace {
 
+using datum::applications::Application;
 using datum::applications::ReportRequest;
 using store::Proposal;
 
@@ -166,14 +172,14 @@ class World {
 
   void Tick(bool loses) {
     if (Record().proposal().state() != Proposal::OPEN) return;
-    const store::Canaries canaries = store::CanariesOf(*Policies());
+    const store::Canaries canaries = store::Canaries(*Policies());
     EXPECT_EQ(canaries.size(), admitted_.size());
     bool is_healthy = store::HasChosen(Record().proposal().rollout()) &&
                       !Record().proposal().rollout().is_paused();
     datum::applications::ListResponse listing;
     auto& member = *listing.add_members();
     for (Process& each : fleet_) {
-      const bool is_canary = canaries.contains(each.report.id());
+      const bool is_canary = canaries.RolloutOf(each.report.id(), "") != 0;
       EXPECT_EQ(is_canary, admitted_.contains(each.report.id()));
       if (each.away_ticks-- > 0) {
         is_healthy &= !is_canary;
@@ -195,7 +201,8 @@ class World {
     }
     if (is_healthy) healthy_ms_ += std::min<int64_t>(gap_ms_, 1000);
     const auto step = driver_->Decide(Record(), canaries, listing,
-                                      std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)));
+                                      std::chrono::milliseconds(std::exchange(gap_ms_, kTickMs)),
+                                      /*has_seats=*/false);
     if (!step.has_value()) return;
     steps_.push_back(*step);
     if (!loses || random_.Chance(0.6)) Apply(*step);
@@ -212,7 +219,7 @@ class World {
   const bool has_silent_member_ = random_.Chance(0.2);
   // Another program runs only while the first stage bakes.
   const bool has_visitors_ = effect_ == kNone && random_.Chance(0.2);
-  const std::unique_ptr<store::KvMachine> machine_ = store::OpenRaised();
+  const std::unique_ptr<store::KvMachine> machine_ = store::OpenRaised(store::kFormatOfRollouts);
   std::unique_ptr<RolloutDriver> driver_ = NewDriver();
   std::vector<Process> fleet_;
   datum::applications::MemberApplications departed_;
@@ -230,98 +237,253 @@ TEST(RolloutDriverTest, OnlyAStageGetsTheValueAndOnlyAGoodOneIsWrittenOnce) {
   }
 }
 
+// Applications that can try a change of any key.
+class Fleet {
+ public:
+  Application& Add(const std::string& name, const std::string& prefix = "") {
+    Application& one = all_.emplace_back();
+    one.mutable_report()->set_id(all_.size());
+    one.mutable_report()->set_name(name);
+    one.mutable_report()->set_tries(true);
+    one.mutable_report()->add_prefixes(prefix);
+    return one;
+  }
+  ReportRequest& operator[](size_t index) { return *all_[index].mutable_report(); }
+  Audience::Applications Pick(const std::vector<size_t>& indexes) const {
+    Audience::Applications some;
+    for (const size_t index : indexes) some.push_back(&all_[index]);
+    return some;
+  }
+  Audience::Applications all() const {
+    Audience::Applications all;
+    for (const Application& one : all_) all.push_back(&one);
+    return all;
+  }
+
+ private:
+  std::deque<Application> all_;
+};
+
 TEST(AudienceTest, TheFirstCanariesCoverAllKeysAndPrograms) {
   const Audience audience({"/eu/a", "/unread", "/us/a"});
-  std::vector<ReportRequest> fleet(4);
-  Audience::Reports all;
-  for (size_t i = 0; i < fleet.size(); ++i) {
-    fleet[i].set_id(i);
-    fleet[i].set_tries(true);
-    fleet[i].set_name(absl::StrCat(i == 2 ? "mail@" : "web@", i));
-    fleet[i].add_prefixes(i == 3 ? "/us/" : "/eu/");
-    all.push_back(&fleet[i]);
-  }
-  EXPECT_EQ(audience.Order(all, {}), (Audience::Reports{all[0], all[3], all[2], all[1]}));
-  const auto lack = [&](const Audience::Reports& then, const Audience::Reports& now) {
-    return audience.LackOf(audience.FindUntried(audience.FindUntried({}, all, then), now, now));
+  Fleet fleet;
+  for (const char* name : {"web@0", "web@1"}) fleet.Add(name, "/eu/");
+  Application& mail = fleet.Add("mail@2", "/eu/");
+  fleet.Add("web@3", "/us/");
+  EXPECT_EQ(audience.Order(fleet.all(), {}), fleet.Pick({0, 3, 1, 2}));
+  const auto lack = [&](const std::vector<size_t>& then, const std::vector<size_t>& now) {
+    const auto earlier = audience.FindUntried({}, fleet.all(), fleet.Pick(then), kBakeMs);
+    return audience.LackOf(
+        audience.FindUntried(earlier, fleet.Pick(now), fleet.Pick(now), kBakeMs));
   };
-  EXPECT_EQ(lack({all[0]}, {all[0]}), R"(no canary reads "/us/a", but other applications do)");
-  EXPECT_EQ(lack({all[0]}, {all[0], all[3]}), "");
-  EXPECT_EQ(lack({all[2]}, {all[2]}), R"(no instance of "web" has tried it)");
-  fleet[3].set_name("mail@3");
-  EXPECT_EQ(lack({}, {}), R"(no instance of "mail" or "web" has tried it)");
-  EXPECT_EQ(lack({}, {all[2]}), R"(no instance of "web" has tried it)");
+  EXPECT_EQ(lack({0}, {0}), R"(no canary reads "/us/a", but other applications do)");
+  EXPECT_EQ(lack({0}, {0, 3}), "");
+  EXPECT_EQ(lack({2}, {2}), R"(no instance of "web" has tried it)");
+  mail.set_connected_ms(kBakeMs);
+  EXPECT_EQ(lack({}, {}), R"(no instance of "web" or "mail" has tried it)");
+  fleet[2].set_name("mail-2");
+  EXPECT_EQ(lack({}, {}), R"(no instance of "web" has tried it)");
+}
+
+TEST(AudienceTest, ACanaryThatWasUnhealthyBeforeGetsOneMoreBesideIt) {
+  const Audience audience({"a"});
+  Fleet fleet;
+  for (const char* name : {"web@0", "web@1", "web@2"})
+    fleet.Add(name).mutable_report()->mutable_before()->set_failing("db");
+  EXPECT_EQ(audience.Cover(fleet.Pick({1, 2}), fleet.Pick({0}), {}), fleet.Pick({1}));
+  EXPECT_EQ(audience.Cover(fleet.Pick({2}), fleet.Pick({0, 1}), {}), fleet.Pick({}));
+  fleet[1].clear_before();
+  EXPECT_EQ(audience.Cover(fleet.Pick({2}), fleet.Pick({1}), {}), fleet.Pick({}));
+  EXPECT_EQ(audience.Order(fleet.all(), {}), fleet.Pick({1, 0, 2}));
+}
+
+TEST(AudienceTest, AProgramOutlastsTheVersionOfItsJar) {
+  for (const char* name : {"web-api", "web-api@h", "web-api-1.2.3-SNAPSHOT.jar@h", "web-api-7.jar"})
+    EXPECT_EQ(ProgramOf(name), "web-api") << name;
+  EXPECT_EQ(ProgramOf("web-api.jar@h"), "web-api.jar");
 }
 
 TEST(AudienceTest, HalfOfTheFleetLeavesAnInstanceOfASmallProgram) {
-  std::vector<ReportRequest> fleet(16);
-  Audience::Reports all;
-  for (ReportRequest& one : fleet) {
-    one.set_id(all.size());
-    one.set_tries(true);
-    one.set_name(all.size() < 2 ? "billing" : "web");
-    all.push_back(&one);
-  }
-  const Audience::Reports ordered = Audience({"a"}).Order(all, {});
-  EXPECT_EQ(ordered[0], all[0]);
-  EXPECT_EQ(ordered[8], all[1]);
+  Fleet fleet;
+  for (int i = 0; i < 16; ++i) fleet.Add(i < 2 ? "billing" : "web");
+  const Audience::Applications ordered = Audience({"a"}).Order(fleet.all(), {});
+  EXPECT_EQ((Audience::Applications{ordered[0], ordered[8]}), fleet.Pick({0, 1}));
 }
 
 TEST(AudienceTest, ARetryChoosesTheCanaryThatIsStillReturning) {
-  std::vector<ReportRequest> fleet(3);
-  Audience::Reports all;
-  for (ReportRequest& one : fleet) {
-    one.set_id(all.size());
-    one.set_tries(true);
-    all.push_back(&one);
-  }
+  Fleet fleet;
+  for (int i = 0; i < 3; ++i) fleet.Add("");
   fleet[0].set_refused_revision(2);
   fleet[2].set_accepted_revision(2);
-  EXPECT_EQ(Audience({"a"}).Order(all, {}), (Audience::Reports{all[1], all[2], all[0]}));
-}
-
-TEST(AudienceTest, AProgramIsStartingUntilItJudgesItsKeys) {
-  ReportRequest canary;
-  canary.set_name("web@1");
-  ReportRequest young;
-  young.set_name("web@2");
-  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), nullptr);
-  young.set_name("mail@2");
-  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), &young);
-  young.set_accepted_revision(2);
-  EXPECT_EQ(FindStarting({&canary, &young}, {&canary}), nullptr);
+  EXPECT_EQ(Audience({"a"}).Order(fleet.all(), {}), fleet.Pick({1, 2, 0}));
 }
 
 TEST(AudienceTest, AProcessTriesAllItsKeysTogether) {
-  std::vector<ReportRequest> fleet(6);
-  Audience::Reports all;
-  for (uint64_t i = 0; i < fleet.size(); ++i) {
-    fleet[i].set_id(((1 + i % 2) << 40) + i);
-    fleet[i].add_prefixes(i == 4 ? "/p/db/" : "/p/");
-    if (i == 5) fleet[i].add_read_keys(1);
-    all.push_back(&fleet[i]);
-  }
-  EXPECT_EQ(FirstWithTheirProcesses(all, 1, {}), (Audience::Reports{all[0], all[4]}));
-  EXPECT_EQ(FirstWithTheirProcesses({all[3], all[4], all[5]}, 0, {all[1]}),
-            Audience::Reports{all[5]});
+  Fleet fleet;
+  for (uint64_t i = 0; i < 6; ++i)
+    fleet.Add("", i == 4 ? "/p/db/" : "/p/").mutable_report()->set_id(((1 + i % 2) << 40) + i);
+  fleet[5].add_read_keys(1);
+  EXPECT_EQ(FirstWithTheirProcesses(fleet.all(), 1, {}), fleet.Pick({0, 4}));
+  EXPECT_EQ(FirstWithTheirProcesses(fleet.Pick({3, 4, 5}), 0, fleet.Pick({1})), fleet.Pick({5}));
 }
 
-TEST(RolloutDriverTest, AProcessIsInOneRolloutAtATime) {
+// Rollout 8 has one stage with one seat, and changes /p/a.
+class OneSeatTest : public testing::Test {
+ protected:
+  OneSeatTest() {
+    record_.mutable_proposal()->set_id(8);
+    strategy().add_stages("1");
+    strategy().set_bake_ms(1);
+  }
+  store::Strategy& strategy() {
+    return *record_.mutable_proposal()->mutable_rollout()->mutable_strategy();
+  }
+  std::optional<RolloutDriver::Step> Decide(const store::Canaries& taken = {}) {
+    datum::applications::ListResponse listing;
+    auto& member = *listing.add_members();
+    for (const Application* one : fleet_.all()) *member.add_applications() = *one;
+    return driver_.Decide(record_, taken, listing, std::chrono::seconds(1));
+  }
+  // Returns the reason of a failure, or why the rollout waits after 50 s.
+  std::string Run() {
+    for (int second = 0; second < 50 && record_.proposal().rollout().stage() == 0; ++second) {
+      const auto taken = Taken(record_);
+      const auto step = Decide(taken);
+      if (step.has_value() && step->has_fail()) return step->fail().reason();
+      if (step.has_value()) store::TakeStep(*step, taken, &record_);
+      for (const auto& seat : record_.canaries()) {
+        ReportRequest& canary = fleet_[seat.id() - 1];
+        canary.set_rollout(8);
+        canary.set_tried_ms(canary.tried_ms() + 1000);
+      }
+    }
+    return driver_.progress().waiting();
+  }
+  static store::Canaries Taken(const store::ProposalRecord& record) {
+    store::PolicyState state;
+    state.proposals[record.proposal().id()] = std::make_shared<store::ProposalRecord>(record);
+    return store::Canaries(state);
+  }
+
+  Fleet fleet_;
+  store::ProposalRecord record_;
+  RolloutDriver driver_{{"/p/a"}};
+};
+
+TEST_F(OneSeatTest, AProcessIsInOneRolloutAtATime) {
   constexpr uint64_t kProcess = uint64_t{1} << 40;
-  const store::Canaries taken = {{kProcess + 1, 7}};
-  store::ProposalRecord record;
-  record.mutable_proposal()->set_id(8);
-  record.mutable_proposal()->mutable_rollout()->mutable_strategy()->add_stages("1");
-  datum::applications::ListResponse listing;
-  ReportRequest& report = *listing.add_members()->add_applications()->mutable_report();
-  report.set_id(kProcess + 2);
-  report.set_tries(true);
-  report.add_prefixes("/p/");
-  RolloutDriver driver({"/p/a"});
-  EXPECT_FALSE(driver.Decide(record, taken, listing, {}).has_value());
+  store::ProposalRecord other;
+  other.mutable_proposal()->set_id(7);
+  other.add_canaries()->set_id(kProcess + 1);
+  fleet_.Add("").mutable_report()->set_id(kProcess + 2);
+  EXPECT_FALSE(Decide(Taken(other)).has_value());
   // The other rollout has chosen after this look.
-  store::TakeStep(driver.Decide(record, {}, listing, {}).value(), taken, &record);
-  EXPECT_TRUE(record.canaries().empty());
+  store::TakeStep(Decide().value(), Taken(other), &record_);
+  EXPECT_TRUE(record_.canaries().empty());
+  other.mutable_canaries(0)->set_user("eve");
+  store::TakeStep(Decide(Taken(other)).value(), Taken(other), &record_);
+  EXPECT_EQ(record_.canaries_size(), 1);
+}
+
+TEST_F(OneSeatTest, AnIdBelongsToItsUser) {
+  fleet_.Add("web@0").set_user("app");
+  for (const char* prefix : {"/p/public/", "/p/"}) {
+    Application& borrowed = fleet_.Add("eve@1", prefix);
+    borrowed.set_user("eve");
+    borrowed.mutable_report()->set_id(fleet_[0].id());
+    borrowed.mutable_report()->set_tries(false);
+    borrowed.mutable_report()->set_accepted_revision(1);
+    borrowed.mutable_report()->set_rollout(8);
+    borrowed.mutable_report()->set_trial_failure("no reason");
+  }
+  EXPECT_EQ(Run(), "");
+  EXPECT_EQ(record_.proposal().rollout().stage(), 1);
+}
+
+TEST_F(OneSeatTest, TheLastStageWaitsForAProgramThatIsStarting) {
+  fleet_.Add("web@0");
+  for (const char* name : {"web@1", "mail@2"}) fleet_.Add(name).mutable_report()->set_tries(false);
+  EXPECT_EQ(Run(), "mail@2 is still starting");
+  fleet_[2].set_accepted_revision(2);
+  EXPECT_EQ(Run(), "");
+}
+
+TEST_F(OneSeatTest, ASuccessorThatIsWarmingUpGivesNoSignOfHealth) {
+  strategy().set_bake_ms(60'000);
+  for (const char* name : {"web@0", "web@1"}) fleet_.Add(name);
+  EXPECT_EQ(Run(), "");
+  fleet_[0].set_stops(true);
+  fleet_[1].mutable_before()->set_failing("the health check");
+  EXPECT_EQ(Run(), "web@1 is not healthy with it yet");
+  EXPECT_EQ(Run(), "web@1 has given no sign of health for 60 s");
+}
+
+TEST_F(OneSeatTest, OnlyANewLibraryIsAskedForARestart) {
+  fleet_.Add("web@0").mutable_report()->set_needs_restart("port");
+  EXPECT_THAT(Run(), testing::EndsWith("Promote or abort the rollout"));
+  EXPECT_FALSE(record_.canaries(0).awaits_start());
+  fleet_[0].mutable_during();
+  EXPECT_THAT(Run(), testing::EndsWith("Restart it to try them"));
+  EXPECT_TRUE(record_.canaries(0).awaits_start());
+}
+
+TEST_F(OneSeatTest, AFleetMayShrinkToHalfOfItsSeats) {
+  strategy().set_stages(0, "100%");
+  strategy().set_bake_ms(120'000);
+  for (int i = 0; i < 4; ++i) fleet_.Add(absl::StrCat("web@", i));
+  EXPECT_EQ(Run(), "");
+  for (const size_t stopped : {0, 1}) fleet_[stopped].set_stops(true);
+  EXPECT_EQ(Run(), "");
+  fleet_[2].set_stops(true);
+  EXPECT_THAT(Run(), testing::HasSubstr("has stopped"));
+}
+
+TEST(NewKeysTest, OnlyAReaderOfTheirNeighboursShowsThatTheFleetIsOnline) {
+  store::ProposalRecord record;
+  record.mutable_proposal()->mutable_rollout()->mutable_strategy()->add_stages("1");
+  for (const std::string read : {"/p/gateway/a", "/p/shop/a"}) {
+    datum::applications::ListResponse listing;
+    ReportRequest& report = *listing.add_members()->add_applications()->mutable_report();
+    report.add_prefixes("/p/");
+    report.add_read_keys(base::Crc32c(read));
+    RolloutDriver driver({"/p/shop/new"}, std::vector<std::string>{"/p/shop/a"});
+    bool begins = false;
+    for (int second = 0; second < 10; ++second)
+      begins |= driver.Decide(record, {}, listing, std::chrono::seconds(1)).has_value();
+    EXPECT_EQ(begins, read == "/p/shop/a");
+  }
+}
+
+// The oracle is the true chance of a failure. The rule sees each second of a minute.
+TEST(RequestsTest, OnlyALargerShareOfFailuresFailsACanary) {
+  base::Random random(1);
+  for (const int each_second : {1, 10, 300}) {
+    for (const double before : {0.0, 0.01, 0.3, 0.9}) {
+      const auto failures_in_100_trials = [&](double during) {
+        int failures = 0;
+        for (int trial = 0; trial < 100; ++trial) {
+          ReportRequest report;
+          const auto serve = [&](double chance, int count, datum::applications::Health* health) {
+            health->set_requests(health->requests() + count);
+            while (count-- > 0)
+              health->set_failed_requests(health->failed_requests() +
+                                          (random.Chance(chance) ? 1 : 0));
+          };
+          serve(before, 45 * each_second, report.mutable_before());
+          for (int second = 0; second < 60 && !FailsMoreRequests(report.before(), report.during());
+               ++second)
+            serve(during, each_second, report.mutable_during());
+          failures += FailsMoreRequests(report.before(), report.during()) ? 1 : 0;
+        }
+        return failures;
+      };
+      SCOPED_TRACE(absl::StrCat(each_second, " a second, of which ", before, " failed before"));
+      EXPECT_LE(failures_in_100_trials(before), 3);
+      if (before < 0.5) {
+        EXPECT_GE(failures_in_100_trials(before + 0.5), 97);
+      }
+    }
+  }
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/age/keys.h"
 #include "tests/unit/server/features/policy/policy_member.h"
 
 namespace server {
@@ -68,6 +69,7 @@ std::string Try(const Attempt& attempt, const std::string& policy, bool races) {
 }
 
 TEST(EveryWriteTest, NoneGetsPastAPolicyEvenIfItRacesWithIt) {
+  const std::string recipient = age::TextOf(age::RecipientOf({}));
   for (const Attempt& attempt : Attempts()) {
     for (const bool races : {false, true}) {
       SCOPED_TRACE(absl::StrCat(attempt.method, " ", attempt.request, races ? ", racing" : ""));
@@ -80,6 +82,8 @@ TEST(EveryWriteTest, NoneGetsPastAPolicyEvenIfItRacesWithIt) {
                                  HasSubstr("has_begun: true")));
       EXPECT_THAT(Try(attempt, "prefix: '/p/' language: JSON schema: 'type: object'", races),
                   HasSubstr(attempt.has_bad_value ? "breaks its policy: \"/p/" : "CHANGED"));
+      EXPECT_THAT(Try(attempt, "prefix: '/p/' recipients: '" + recipient + "'", races),
+                  HasSubstr(attempt.has_bad_value ? "is not sealed" : "CHANGED"));
     }
   }
 }

@@ -20,6 +20,7 @@ export interface Policy {
   spring?: boolean;
   proposer_roles?: string[];
   approver_roles?: string[];
+  recipients?: string[];
   rollout?: Strategy;
 }
 
@@ -48,7 +49,7 @@ export async function listPolicies(): Promise<Policy[]> {
 }
 
 export async function setPolicy(policy: Policy): Promise<void> {
-  await call("/datum/v1/policy/set", { policy: wireOfPolicy(policy) });
+  await call("/datum/v1/policy/set", { policy: wireOfPolicy(policy), drops_recipients: true });
 }
 
 export async function removePolicy({ prefix, match }: Policy): Promise<void> {
@@ -94,6 +95,15 @@ export async function checkSyntax(name: Bytes, value: Bytes): Promise<Violation 
     value: toBase64(value),
   });
   return violation && violationsOf([violation])[0];
+}
+
+/** Empty unless a policy seals the key. */
+export async function recipientsOf(key: Bytes): Promise<string[]> {
+  const { sealings = [] } = await call<{ sealings?: { recipients: string[] }[] }>(
+    "/datum/v1/policy/check",
+    { plan: wireOfWrite({ edits: [{ key, action: "CHECK", revision: "0" }] }) },
+  );
+  return sealings[0]?.recipients ?? [];
 }
 
 export interface Verdict {

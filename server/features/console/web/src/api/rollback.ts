@@ -2,9 +2,11 @@
 //
 // Asks the server for the plan that makes keys as they were.
 
-import { type Bytes, fromBase64 } from "../data/bytes";
+import { type Bytes, fromBase64, shown } from "../data/bytes";
 import { type Plan } from "../data/plan";
 import { type KeyRange, prefixOf } from "../data/range";
+import { isSealed } from "../data/sealed";
+import { t } from "../language/translate";
 import { call, toWire } from "./call";
 import { type Edit, type Moment, checkSize } from "./keys";
 import { surprisesOfPrefix } from "./surprises";
@@ -56,5 +58,10 @@ export async function planRollback(
   } while (answer.next);
   const prefix = range.end ? prefixOf(range) : undefined;
   if (prefix !== undefined) plan.guard = { prefix, revision: answer.planned_at ?? "0" };
-  return { ...plan, surprises: surprisesOfPrefix(plan, { datums }) };
+  const secrets = plan.steps
+    .filter(({ after }) => isSealed(after))
+    .map(({ key }) =>
+      t("{key} gets an old secret, which may no longer work.", { key: shown(key) }),
+    );
+  return { ...plan, surprises: [...surprisesOfPrefix(plan, { datums }), ...secrets] };
 }

@@ -40,6 +40,9 @@ export interface Canary {
 
 export interface Progress {
   waiting?: string;
+  waits_for?: string;
+  /** The canary that needs a restart. */
+  restarts?: Application;
   baked_ms?: string;
   applications?: number;
   canaries?: Canary[];

@@ -5,7 +5,9 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { type ComponentType, type ReactNode } from "react";
-import { Loading } from "../components/basics";
+import { Loading, Notice } from "../components/basics";
+import { isSealed } from "../data/sealed";
+import { t } from "../language/translate";
 import { type DifferenceProps } from "./difference";
 import { type EditorProps } from "./editor";
 
@@ -37,5 +39,7 @@ export function Editor(props: EditorProps): ReactNode {
 
 export function Difference(props: DifferenceProps): ReactNode {
   const parts = useEditorParts();
+  if (isSealed(props.left.value) || isSealed(props.right.value))
+    return <Notice tone="info" title={t("This changes a secret, so neither side is shown.")} />;
   return parts ? <parts.Difference {...props} /> : <Loading />;
 }

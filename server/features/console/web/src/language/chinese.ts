@@ -129,8 +129,13 @@ export const CHINESE = {
   "Cluster {id}": "集群 {id}",
   Committed: "已提交",
   "Current password": "当前密码",
+  "For several lines, seal a file.": "多行内容请加密文件。",
   "Log in with {provider}": "通过 {provider} 登录",
+  "Only an application with an identity can open a secret.": "只有持有私钥的应用才能解密机密。",
+  "Optional: values must be sealed for these public keys. Add a spare one.":
+    "可选：值必须用这些公钥加密。请再添加一个备用公钥。",
   "Or as a local user:": "或使用本地用户：",
+  Recipients: "接收方公钥",
   "Remove history with “datumctl compaction REVISION”, delete keys, or raise --quota-backend-bytes.":
     "请用“datumctl compaction REVISION”清除历史、删除键，或调大 --quota-backend-bytes。",
   Compare: "对比",
@@ -407,6 +412,7 @@ export const CHINESE = {
   "Repeat it": "再次输入",
   "Replace its files. The member reads them again without a restart.":
     "请替换证书文件。节点会自动重新加载，无需重启。",
+  "Replace the secret": "替换机密",
   "Requests a second": "每秒请求数",
   Restore: "恢复",
   "Restore these keys without a lease": "不带租约恢复这些键",
@@ -440,8 +446,12 @@ export const CHINESE = {
   "Saving makes a proposal if the change needs approvals, or has stages.":
     "变更需要审批或设有灰度阶段时，保存会生成提案。",
   Schema: "Schema",
+  Seal: "加密",
+  "Seal a file": "加密文件",
+  Sealed: "已加密",
   "Search further": "继续搜索",
   "Search names and values": "搜索名称和值",
+  Secret: "机密",
   "See its history": "查看历史",
   "See its value, its history and who has it. Changes by others appear at once.":
     "查看它的值、历史和监听者。他人的修改会实时显示。",
@@ -453,6 +463,7 @@ export const CHINESE = {
   Separator: "分隔符",
   Service: "服务名",
   Services: "服务",
+  "Set the secret": "设置机密",
   "Set the weight": "设置权重",
   "Show more": "显示更多",
   "Show their edit": "查看对方的修改",
@@ -557,6 +568,7 @@ export const CHINESE = {
     "此次变更太大。一个修订版本最多写入 {size}。",
   "This change needs a review": "此变更需要审批",
   "This change needs a rollout": "此变更需要灰度发布",
+  "This changes a secret, so neither side is shown.": "此变更涉及机密，因此不显示新旧值。",
   "This closes the proposal, and drops its values.": "这会关闭提案，并丢弃其中的值。",
   "This cluster is fenced, and is read-only": "此集群已被隔离，只能读取",
   "This connection has no TLS, so the network can read your password.":
@@ -570,12 +582,15 @@ export const CHINESE = {
   "This file is neither a ZIP archive nor an export in JSON. To import it as one key, choose “Files”.":
     "此文件既不是 ZIP 压缩包，也不是 JSON 导出文件。若要将其作为单个键导入，请选择“文件”。",
   "This file is too large for a value.": "此文件太大，不能作为值。",
+  "This is a secret key. Give its public key, which begins with age1.":
+    "这是私钥。请填写以 age1 开头的公钥。",
   "This is the last stage, so the change is written for all applications.":
     "这是最后一个阶段，变更将写入并对所有应用生效。",
   "This is the report of {time}": "以下是 {time} 的报告",
   "This is too large for a proxy": "请求超出了代理的大小限制",
   "This key does not exist": "此键不存在",
   "This key exists already.": "此键已存在。",
+  "This key is a secret": "此键是机密",
   "This key was deleted while you were editing": "在你编辑期间，此键已被删除",
   "This log-in was not begun in this tab.": "此次登录不是在本标签页发起的。",
   "This looks like an export of Nacos. “datumctl nacos import” also reads its metadata.":
@@ -594,6 +609,7 @@ export const CHINESE = {
     "此服务器从归档同步，不需要领导者。“datumctl standby promote”可将其提升为集群。",
   "This server is a standby, and is read-only": "此服务器是备用节点，只能读取",
   "This server takes no writes": "此服务器不接受写入",
+  "This value is not sealed yet. Replace it.": "此值尚未加密，请替换它。",
   "This writes the old state of {keys} as a new revision, so you can undo it too.":
     "这会把 {keys} 的旧状态写为新的修订版本，因此本次操作也可以撤销。",
   "Tick two versions to see them side by side.": "勾选两个版本即可并排对比。",
@@ -711,6 +727,7 @@ export const CHINESE = {
   "{key} cannot be a file name, so only JSON can hold these keys.":
     "{key} 不能用作文件名，因此只能导出为 JSON。",
   "{key} exists, and is replaced.": "{key} 已存在，将被覆盖。",
+  "{key} gets an old secret, which may no longer work.": "{key} 将恢复为旧的机密，它可能已失效。",
   "{key} has a syntax error in line {line}: {cause}": "{key} 第 {line} 行有语法错误：{cause}",
   "{key} is outside of the prefix. An export in JSON has whole keys, so choose their prefix.":
     "{key} 不在此前缀下。JSON 导出文件包含完整的键名，请选择它们的前缀。",

@@ -13,7 +13,7 @@ using std::chrono::seconds;
 class LoadHistoryTest : public testing::Test {
  protected:
   LoadSample SampleAfter(base::Duration time) {
-    EXPECT_EQ(history_.Sample(now_ += time), seconds(10));
+    history_.Sample(now_ += time);
     return history_.samples().back();
   }
 
@@ -52,7 +52,7 @@ TEST_F(LoadHistoryTest, APauseMakesNoPeak) {
 }
 
 TEST_F(LoadHistoryTest, WaitsUntilASampleIsDue) {
-  EXPECT_EQ(history_.Sample(now_ + seconds(3)), seconds(7));
+  history_.Sample(now_ + seconds(3));
   EXPECT_TRUE(history_.samples().empty());
 }
 

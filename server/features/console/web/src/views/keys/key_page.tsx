@@ -6,6 +6,7 @@ import { useQuery } from "@tanstack/react-query";
 import { ArrowLeft, Download, Lock, Trash2, Upload } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { type Datum, READ_BYTES_MAX, readKey, readKeys } from "../../api/keys";
+import { recipientsOf } from "../../api/policies";
 import { mayEdit, mayRead, useSession } from "../../api/session";
 import { surprisesOfFiles } from "../../api/surprises";
 import { Badge, Button, Empty, FileButton, download } from "../../components/basics";
@@ -16,12 +17,14 @@ import { Tabs } from "../../components/tabs";
 import { type Bytes, fromArray, shown, toArray, visible } from "../../data/bytes";
 import { type Plan, type Wish, planOf } from "../../data/plan";
 import { oneKey } from "../../data/range";
+import { isSealed } from "../../data/sealed";
 import { useEditorParts } from "../../editor/lazy";
 import { dateAndTime, hexId, size } from "../../language/format";
 import { t } from "../../language/translate";
 import { goTo, linkTo } from "../../route";
 import { Changes } from "../history/changes";
 import { Objections } from "./applications";
+import { Secret } from "./secret";
 import { ValueTab } from "./value_tab";
 import { Watchers } from "./watchers";
 
@@ -50,7 +53,8 @@ function Facts({ datum }: { datum: Datum }): ReactNode {
   );
 }
 
-function Actions({ name, datum }: { name: Bytes; datum: Datum | null }): ReactNode {
+function Actions(props: { name: Bytes; datum: Datum | null; isSecret: boolean }): ReactNode {
+  const { name, datum, isSecret } = props;
   const edits = mayEdit(useSession(), oneKey(name));
   const [file, setFile] = useState<File>();
   return (
@@ -62,7 +66,7 @@ function Actions({ name, datum }: { name: Bytes; datum: Datum | null }): ReactNo
           onClick={() => download(shown(name).split("/").at(-1) || "value", toArray(datum.value))}
         />
       )}
-      {edits && (
+      {edits && !isSecret && (
         <FileButton
           icon={Upload}
           label={t("Upload a file as the value")}
@@ -100,12 +104,25 @@ export function KeyPage({ name, tab }: { name: Bytes; tab?: string }): ReactNode
     // An edit must not begin with a value from an earlier visit.
     gcTime: 0,
   });
+  const edits = mayEdit(useSession(), oneKey(name));
+  const { data: recipients = [] } = useQuery({
+    queryKey: ["recipients", name],
+    queryFn: () => recipientsOf(name),
+    enabled: reads && edits,
+  });
+  const isSecret = recipients.length > 0 || isSealed(query.data?.value);
+  const valueOf = (datum: Datum | null): ReactNode =>
+    isSecret ? (
+      <Secret name={name} datum={datum} recipients={recipients} />
+    ) : (
+      <ValueTab name={name} datum={datum} />
+    );
   const tabsOf = (datum: Datum | null): ReactNode => (
     <Tabs
       current={tab}
       onChange={(id) => goTo("keys", { key: name, tab: id === "value" ? undefined : id })}
       tabs={[
-        { id: "value", name: t("Value"), content: <ValueTab name={name} datum={datum} /> },
+        { id: "value", name: t("Value"), content: valueOf(datum) },
         { id: "history", name: t("History"), content: <Changes range={oneKey(name)} /> },
         { id: "watchers", name: t("Who has it"), content: <Watchers name={name} datum={datum} /> },
       ]}
@@ -122,7 +139,9 @@ export function KeyPage({ name, tab }: { name: Bytes; tab?: string }): ReactNode
           <h2 className="key">{shown(name)}</h2>
           {reads && query.data && <Facts datum={query.data} />}
         </div>
-        {reads && query.data !== undefined && <Actions name={name} datum={query.data} />}
+        {reads && query.data !== undefined && (
+          <Actions name={name} datum={query.data} isSecret={recipients.length > 0} />
+        )}
       </header>
       {reads && tab !== "watchers" && <Objections name={name} />}
       {reads ? (

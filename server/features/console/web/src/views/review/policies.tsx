@@ -115,7 +115,10 @@ function PolicyDialog(props: { old?: Policy; onSet: (policy: Policy) => void }):
       proposer_roles: rolesIn(fields("proposers")),
       approver_roles: rolesIn(fields("approvers")),
       rollout: strategyOf(fields, old?.rollout),
+      recipients: fields("recipients").match(/[^\s,]+/g) ?? [],
     };
+    if (/AGE-SECRET-KEY/i.test(fields("recipients")))
+      throw new Error(t("This is a secret key. Give its public key, which begins with age1."));
     // The server would replace it without a word.
     const isSame = ({ prefix, match = "" }: Policy): boolean =>
       prefix === policy.prefix && match === policy.match;
@@ -172,6 +175,13 @@ function PolicyDialog(props: { old?: Policy; onSet: (policy: Policy) => void }):
           defaultValue={old?.approver_roles?.join(", ")}
         />
       </div>
+      <Field
+        label={t("Recipients")}
+        name="recipients"
+        className="mono"
+        hint={t("Optional: values must be sealed for these public keys. Add a spare one.")}
+        defaultValue={old?.recipients?.join(" ")}
+      />
       <StrategyFields initial={old?.rollout} />
       <Checkbox
         label={t("Refuse values with broken syntax")}
@@ -195,6 +205,7 @@ function Row({ policy, onScan }: { policy: Policy; onScan: (policy: Policy) => v
     policy.schema && t("Schema"),
     policy.language,
     policy.spring && "Spring",
+    policy.recipients && t("Sealed"),
   ];
   return (
     <tr>

@@ -5,7 +5,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Inbox } from "lucide-react";
 import { type ReactNode } from "react";
-import { POLLED, type Proposal, listProposals } from "../../api/proposals";
+import { POLLED, type Proposal, isRolling, listProposals, readProgress } from "../../api/proposals";
 import { useSession } from "../../api/session";
 import { Empty, Page, Table, useFirst } from "../../components/basics";
 import { Loaded } from "../../components/failure";
@@ -22,12 +22,23 @@ const ROWS = 100;
 
 function Row({ proposal }: { proposal: Proposal }): ReactNode {
   const { id, change_count: count } = proposal;
+  const rolls = isRolling(proposal) && !proposal.rollout?.is_paused;
+  const { data } = useQuery({
+    ...POLLED,
+    queryKey: ["waiting", id],
+    queryFn: () => readProgress(id),
+    enabled: rolls,
+  });
+  const waiting = rolls && data?.progress?.waiting;
   return (
     <tr>
       <td className="tight">
         <a href={linkTo("review", { proposal: id })}>{t("Proposal {id}", { id })}</a>
       </td>
-      <td className="message">{visible(proposal.message ?? "")}</td>
+      <td className="message">
+        {visible(proposal.message ?? "")}
+        {waiting && <small>{`${t("The rollout waits")}: ${visible(waiting)}`}</small>}
+      </td>
       <td>
         <span className="key">
           {shown(fromBase64(proposal.common_prefix))}

@@ -138,7 +138,10 @@ export function RolloutCard(props: Props): ReactNode {
   const { mutate, error } = useMutation({
     mutationFn: (action: "PAUSE" | "RESUME") => steer(proposal.id, action),
   });
-  const hasStopped = progress?.canaries?.some(({ state }) => state === "STOPPED");
+  const hasLeft =
+    progress?.canaries?.some(({ state }) => state === "STOPPED") ||
+    (progress?.canaries && progress.waits_for === "applications");
+  const settings = progress?.restarts?.report.needs_restart;
   const actions = (
     <div className="row">
       {steers && !rollout.is_paused && (
@@ -146,7 +149,7 @@ export function RolloutCard(props: Props): ReactNode {
           {t("Pause")}
         </Button>
       )}
-      {steers && (rollout.is_paused || hasStopped) && (
+      {steers && (rollout.is_paused || hasLeft) && (
         <Button icon={Play} onClick={() => mutate("RESUME")}>
           {t("Resume")}
         </Button>
@@ -173,7 +176,7 @@ export function RolloutCard(props: Props): ReactNode {
       </ol>
       {progress?.waiting && (
         <Notice tone="warn" title={t("The rollout waits")}>
-          {visible(progress.waiting)}
+          {visible(progress.waiting + (settings ? ` (${settings})` : ""))}
         </Notice>
       )}
       {progress?.canaries && <Canaries all={progress.canaries} />}

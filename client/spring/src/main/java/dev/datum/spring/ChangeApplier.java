@@ -77,6 +77,7 @@ final class ChangeApplier {
       logLevels.change(levelsOf(first), levelsOf(other));
       reads.switchTo(other);
     }
+    checkSecrets(reads.live(), Set.of());
     atStart = reads.live();
     Map<String, Object> instances = new LinkedHashMap<>();
     constructedBeans().forEach(n -> tryRun(() -> instances.put(n, beans.bind(n, reads.live()))));
@@ -112,6 +113,7 @@ final class ChangeApplier {
       next.decrypted.putAll(
           reads.withSnapshot(next, null, () -> CipherValues.decrypt(environment, next)));
       levels = levelsOf(next);
+      runCheck.accept(() -> checkSecrets(next, changed));
       runCheck.accept(() -> injections.checkApplication(next, before, changed));
       for (String bean : allExcept(disabled).toList()) {
         runCheck.accept(() -> injections.checkBean(bean, next, from.apply(bean), true));
@@ -175,12 +177,27 @@ final class ChangeApplier {
   /** Runs the checks that need no beans. Returns null if `trial` passes the checks. */
   private Refusal refusalAtStart(Snapshot trial, Snapshot accepted) {
     try {
+      checkSecrets(trial, Set.of());
       constructedBeans().forEach(name -> beans.bindIfPossible(name, trial, accepted));
       allExcept(Set.of()).forEach(bean -> injections.checkBean(bean, trial, accepted, false));
       return null;
     } catch (Refusal refusal) {
       return refusal;
     }
+  }
+
+  /** The binder would take such a text for the password. Spring's other readers fail. */
+  private void checkSecrets(Snapshot snapshot, Set<String> changed) {
+    var environment = context.getEnvironment();
+    Map<String, String> flaws =
+        reads.withSnapshot(
+            snapshot, null, () -> SealedProperties.flawsOf(environment, snapshot, changed));
+    flaws.forEach(
+        (name, flaw) -> {
+          if (!beans.affectedBy(Set.of(name)).isEmpty()) {
+            throw new Refusal(name + " " + flaw, null);
+          }
+        });
   }
 
   private Stream<String> allExcept(Set<String> disabled) {

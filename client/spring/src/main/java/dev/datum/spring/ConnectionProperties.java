@@ -6,6 +6,7 @@ import dev.datum.client.config.Options;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -20,14 +21,26 @@ record ConnectionProperties(
     String certFile,
     String keyFile,
     String cacheFile,
+    @DefaultValue List<String> secrets,
+    String identityFile,
     @DefaultValue Map<String, String> labels,
     @DefaultValue("5s") Duration timeout,
     @DefaultValue("30s") Duration openTimeout) {
 
   Options options(List<String> prefixes) throws IOException {
+    if (pathOf(identityFile) != null && secrets.isEmpty()) {
+      throw new IOException("datum.identity-file needs datum.secrets, the folder of the secrets");
+    }
+    List<String> followed = new ArrayList<>(prefixes);
+    for (String folder : secretsFolders()) {
+      if (followed.stream().noneMatch(folder::startsWith)) {
+        followed.add(folder);
+      }
+    }
     Options options =
         new Options(endpoints, "")
-            .only(prefixes)
+            .only(followed)
+            .identityFile(pathOf(identityFile))
             .awaitBinding()
             .login(username, password)
             .timeout(timeout)
@@ -40,6 +53,10 @@ record ConnectionProperties(
       options.tls(pathOf(caFile), pathOf(certFile), pathOf(keyFile));
     }
     return pathOf(cacheFile) == null ? options : options.cacheFile(pathOf(cacheFile));
+  }
+
+  List<String> secretsFolders() {
+    return secrets.stream().map(folder -> folder.replaceFirst("/?$", "/")).toList();
   }
 
   /** Leaves out the password, so that no log shows it. */

@@ -24,6 +24,15 @@ public class DatumAutoConfiguration {
   }
 
   @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "io.micrometer.observation.ObservationHandler")
+  static class Requests {
+    @Bean
+    RequestCounter datumRequestCounter(Refresher datum) {
+      return new RequestCounter(datum::countRequest);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
   static class HealthOfBoot3 {
     @Bean

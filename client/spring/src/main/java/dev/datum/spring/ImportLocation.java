@@ -2,6 +2,7 @@
 
 package dev.datum.spring;
 
+import dev.datum.client.config.ParserErrors;
 import dev.datum.client.config.View;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +17,6 @@ import org.springframework.boot.env.PropertySourceLoader;
 import org.springframework.boot.env.YamlPropertySourceLoader;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.io.ByteArrayResource;
-import org.yaml.snakeyaml.error.MarkedYAMLException;
 
 /**
  * Describes one "datum:" entry of spring.config.import, and reads and parses the entry's keys. The
@@ -87,12 +87,8 @@ record ImportLocation(
     }
     try {
       return loader.load(key, new ByteArrayResource(text.getBytes(StandardCharsets.UTF_8), key));
-    } catch (MarkedYAMLException error) {
-      // The exception's message quotes the file, and so could leak secrets.
-      int line = error.getProblemMark().getLine() + 1;
-      throw new IOException(key + ": line " + line + ": " + error.getProblem());
     } catch (RuntimeException error) {
-      throw new IOException(key + ": " + error.getMessage(), error);
+      throw new IOException(key + ": " + ParserErrors.reasonOf(error));
     }
   }
 

@@ -3,7 +3,7 @@
 package dev.datum.spring;
 
 import dev.datum.client.config.Config;
-import dev.datum.client.config.HealthCheck;
+import dev.datum.client.config.Options;
 import dev.datum.client.config.View;
 import java.io.IOException;
 import java.util.Comparator;
@@ -31,6 +31,7 @@ final class Imports {
   static final List<Imports> RUNNING = new CopyOnWriteArrayList<>();
 
   final ReadTracker reads = new ReadTracker();
+  final RolloutHealthCheck health = new RolloutHealthCheck();
   final Set<ImportLocation> locations = new LinkedHashSet<>();
   private final Log log;
   private final Map<String, DatumPropertySource> sources = new ConcurrentHashMap<>();
@@ -42,6 +43,8 @@ final class Imports {
   private boolean isRead;
   private View cached;
   private StartupChoice choice;
+  // The connection of a start with a rollout's values. The rollout knows this canary by it.
+  private volatile Config canary;
 
   Imports(Log log) {
     this.log = log;
@@ -99,6 +102,10 @@ final class Imports {
     return profiles;
   }
 
+  List<String> secretsFolders() {
+    return connection.secretsFolders();
+  }
+
   boolean isActive(PropertySource<?> document) {
     Binder binder = new Binder(ConfigurationPropertySources.from(document));
     String activate = "spring.config.activate.";
@@ -117,15 +124,38 @@ final class Imports {
     return choice;
   }
 
-  /** Connects to the cluster. `health` may be null. */
-  Config open(HealthCheck health) throws IOException, InterruptedException {
+  /** Returns the connection of the running application. */
+  Config connect() throws IOException, InterruptedException {
+    return canary != null ? canary : Config.open(options().afterStart());
+  }
+
+  /** Refuses the rollout that the start has tried. A failure's message may quote a secret. */
+  void failTrial(Throwable failure) {
+    if (canary != null && canary.view().rollout() != 0) {
+      String text = "the start has failed with " + failure.getClass().getName();
+      canary.bind(
+          view -> {
+            throw new IOException(text);
+          },
+          never -> {});
+    }
+    disconnect();
+  }
+
+  /** Tells the rollout, if any, that the start has ended. */
+  void disconnect() {
+    if (canary != null) {
+      canary.close();
+    }
+  }
+
+  private Options options() throws IOException {
     List<String> prefixes = locations.stream().map(ImportLocation::prefix).distinct().toList();
-    return Config.open(
-        connection
-            .options(prefixes)
-            .name(application)
-            .health(health)
-            .onError(e -> log.warn(e.getMessage())));
+    return connection
+        .options(prefixes)
+        .program(application)
+        .health(health)
+        .onError(e -> log.warn(e.getMessage()));
   }
 
   DatumPropertySource load(ImportLocation wanted) throws IOException {
@@ -141,9 +171,12 @@ final class Imports {
     choice = new StartupChoice(connection.cacheFile(), new Snapshot(), new Snapshot());
     Config config;
     try {
-      config = open(null);
-      // Close the connection at once, so that a failed start leaks nothing.
-      config.close();
+      config = canary != null ? canary : Config.open(options());
+      canary = config.view().rollout() == 0 ? null : config;
+      // Otherwise close the connection at once, so that a failed start leaks nothing.
+      if (canary == null) {
+        config.close();
+      }
     } catch (IOException error) {
       if (!locations.stream().allMatch(ImportLocation::optional)) {
         throw error;
@@ -155,8 +188,12 @@ final class Imports {
       Thread.currentThread().interrupt();
       throw new IOException("the start was interrupted", error);
     }
-    cached = readCacheFile(config);
+    // A start that tries a rollout must fail if its values are bad, so it has no cached ones.
+    cached = canary != null ? null : readCacheFile(config);
     Snapshot newest = config.readOnce(view -> new Snapshot(this, view, cached));
+    if (canary != null) {
+      log.info("The start tries the values of rollout " + newest.view.rollout());
+    }
     choice = new StartupChoice(connection.cacheFile(), newest, snapshotOr(newest, cached));
     reads.switchTo(choice.preferred);
   }

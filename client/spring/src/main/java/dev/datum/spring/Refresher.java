@@ -6,6 +6,7 @@ import dev.datum.client.config.Binding;
 import dev.datum.client.config.Config;
 import dev.datum.client.config.View;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -117,14 +118,17 @@ final class Refresher
   private volatile Set<String> needsRestart = Set.of();
   private volatile Config config;
   private volatile Binding<Snapshot> binding;
-  // The last live snapshot that had no values of a rollout.
+  // The last live snapshot that had no values of a rollout, or else the snapshot of the start.
   private volatile Snapshot accepted;
+  // The properties that needed a restart when `accepted` was live.
+  private volatile Set<String> staleBefore = Set.of();
 
   Refresher(ConfigurableApplicationContext context) {
     this.context = context;
     imports = Imports.attachTo(context.getEnvironment());
     reads = imports == null ? new ReadTracker() : imports.reads;
-    healthCheck = new RolloutHealthCheck(context);
+    healthCheck = imports == null ? new RolloutHealthCheck() : imports.health;
+    healthCheck.attachTo(context);
     connector.setDaemon(true);
   }
 
@@ -211,8 +215,16 @@ final class Refresher
     connector.join();
     if (config != null) {
       config.close();
+    } else if (imports != null) {
+      imports.disconnect();
     }
     healthCheck.onDisconnect();
+  }
+
+  void countRequest(boolean failed) {
+    if (config != null) {
+      config.countRequest(failed);
+    }
   }
 
   /** Spring ignores STALE and REFUSED in the overall health, so the application keeps serving. */
@@ -269,7 +281,7 @@ final class Refresher
 
   private boolean connect() throws InterruptedException {
     try {
-      config = imports.open(healthCheck);
+      config = imports.connect();
     } catch (IOException error) {
       LOG.warn(error.getMessage());
       return false;
@@ -292,7 +304,7 @@ final class Refresher
   /** Parses a view of the keys. Returns the live snapshot if there is nothing to apply. */
   private Snapshot read(View view) throws IOException {
     Snapshot live = reads.live();
-    if (!live.isRollout()) {
+    if (!live.isRollout() || accepted == null) {
       accepted = live;
     }
     Snapshot next =
@@ -301,6 +313,7 @@ final class Refresher
       // The cluster has stored the rollout's values, so they are now the accepted values.
       accepted = next;
       settings = new Settings(view.revision(), settings.instances);
+      reportRestarts(next, Set.of());
     }
     // A standby may lag behind the snapshot of the start, and must not bring older values back.
     boolean isOlder = view.stale() && view.revision() < live.revision();
@@ -311,7 +324,9 @@ final class Refresher
   private void install(Snapshot next) {
     Set<String> changed = next.changesSince(reads.live());
     if (!changed.isEmpty()) {
-      boolean isRevert = next.changesSince(accepted).isEmpty();
+      // After a start with a rollout, no bean may block the return to the stored keys.
+      boolean isRevert =
+          accepted.isRollout() ? !next.isRollout() : next.changesSince(accepted).isEmpty();
       boolean endsRollout =
           reads.live().isRollout()
               && !next.isRollout()
@@ -341,10 +356,22 @@ final class Refresher
       LOG.warn("These properties need a restart: " + String.join(", ", stale));
     }
     needsRestart = stale;
+    reportRestarts(next, changed);
+  }
+
+  private void reportRestarts(Snapshot next, Set<String> changed) {
     // The library truncates a long report, so the properties of this change come first.
     Set<String> newest = new HashSet<>(changed.stream().map(RestartReport::withoutIndex).toList());
-    config.needsRestart(
-        stale.stream().sorted(Comparator.comparing(name -> !newest.contains(name))).toList());
+    List<String> names = new ArrayList<>(needsRestart);
+    names.sort(Comparator.comparing(name -> !newest.contains(name)));
+    if (config.view().rollout() == 0) {
+      staleBefore = needsRestart;
+    } else {
+      // A rollout must not wait for the restart that an earlier change needs.
+      var tried = next.changesSince(accepted).stream().map(RestartReport::withoutIndex).toList();
+      names.removeIf(name -> staleBefore.contains(name) && !tried.contains(name));
+    }
+    config.needsRestart(names);
   }
 
   private void notifyListeners(Set<String> changed, Runnable publish) {

@@ -17,8 +17,9 @@ import org.springframework.context.event.ContextClosedEvent;
 final class RolloutHealthCheck implements HealthCheck {
   private static final long CLOSING_MS = 500;
 
-  private final ApplicationContext context;
   private final CountDownLatch disconnect = new CountDownLatch(1);
+  // Null until the context exists. A start with a rollout connects before that.
+  private volatile ApplicationContext context;
   private volatile boolean wasLive;
   private volatile boolean wasReady;
   private volatile boolean isBroken;
@@ -26,7 +27,7 @@ final class RolloutHealthCheck implements HealthCheck {
   // True if the application was still starting at the last check.
   private volatile boolean isStarting;
 
-  RolloutHealthCheck(ApplicationContext context) {
+  void attachTo(ApplicationContext context) {
     this.context = context;
   }
 
@@ -54,6 +55,29 @@ final class RolloutHealthCheck implements HealthCheck {
 
   @Override
   public void check() throws InterruptedException {
+    Map<String, Object> unhealthy = unhealthy();
+    if (!unhealthy.isEmpty()) {
+      throw failureOf(unhealthy);
+    }
+  }
+
+  @Override
+  public Map<String, Throwable> failures() {
+    try {
+      Map<String, Object> unhealthy = unhealthy();
+      Map<String, Throwable> failures = new TreeMap<>();
+      unhealthy.keySet().forEach(name -> failures.put(name, failureOf(unhealthy)));
+      return failures;
+    } catch (InterruptedException | RuntimeException failure) {
+      return Map.of("the actuator", failure);
+    }
+  }
+
+  private static IllegalStateException failureOf(Map<String, Object> unhealthy) {
+    return new IllegalStateException("Spring's health is " + unhealthy);
+  }
+
+  private Map<String, Object> unhealthy() throws InterruptedException {
     // The flags are read first, because the start may end while the actuator is answering.
     final boolean isLive = wasLive;
     final boolean isReady = wasReady;
@@ -71,8 +95,8 @@ final class RolloutHealthCheck implements HealthCheck {
     if (isClosing) {
       // Block, because the rollout would take a return from this method as a sign of health.
       disconnect.await();
-    } else if (!unhealthy.isEmpty()) {
-      throw new IllegalStateException("Spring's health is " + unhealthy);
+      unhealthy.clear();
     }
+    return unhealthy;
   }
 }

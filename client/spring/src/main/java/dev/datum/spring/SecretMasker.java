@@ -13,24 +13,24 @@ import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.EnumerablePropertySource;
 
 /**
- * Masks secrets in the reason for a refusal, which everyone who may read the keys can see. A secret
- * is a decrypted value, or a value from outside Datum that may fill a placeholder or has a name
- * like "password".
+ * Masks the values that may be secrets in the reason for a refusal, which goes into logs and
+ * reports: those that are long, decrypted, fill a placeholder, or have a name like "password".
  */
 final class SecretMasker {
   private static final Pattern NAMES = Pattern.compile("(?i)pass|secret|key|token|credential");
   private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^:${}]+)");
-  private static final int LENGTH_MIN = 4;
+  static final int LENGTH_MIN = 4;
 
-  private final Snapshot snapshot;
   // The longest value comes first, because one secret may contain another.
   private final Set<String> values =
       new TreeSet<>(Comparator.comparing(String::length).reversed().thenComparing(text -> text));
 
   /** Collects the secrets. The current thread must see `snapshot`. */
   SecretMasker(ConfigurableEnvironment environment, Snapshot snapshot) {
-    this.snapshot = snapshot;
-    snapshot.decrypted.values().forEach(text -> add("", text.toString()));
+    snapshot.decrypted.values().forEach(text -> add(text.toString()));
+    if (snapshot.secrets != null) {
+      snapshot.secrets.texts.values().forEach(this::add);
+    }
     for (var source : environment.getPropertySources()) {
       if (source instanceof EnumerablePropertySource<?> listed) {
         for (String name : listed.getPropertyNames()) {
@@ -40,13 +40,16 @@ final class SecretMasker {
               || NAMES.matcher(name).find()
               || source.getSource() instanceof Map<?, ?> written
                   && !value.equals(textOf(() -> written.get(name)))) {
-            add(name, value);
+            add(value);
+          } else if (snapshot.valuesOf(name).findAny().isPresent()) {
+            add("\"" + value + "\"");
+            add("'" + value + "'");
           }
           PLACEHOLDER
               .matcher(value)
               .results()
               .map(found -> found.group(1))
-              .forEach(other -> add(other, textOf(() -> environment.getProperty(other))));
+              .forEach(other -> add(textOf(() -> environment.getProperty(other))));
         }
       }
     }
@@ -59,8 +62,8 @@ final class SecretMasker {
     return text.replaceAll("(://[^/:@\\s]*:)[^/@\\s]+@", "$1***@");
   }
 
-  private void add(String name, String value) {
-    if (value.length() >= LENGTH_MIN && snapshot.valuesOf(name).noneMatch(value::equals)) {
+  private void add(String value) {
+    if (value.length() >= LENGTH_MIN) {
       values.add(value);
     }
   }

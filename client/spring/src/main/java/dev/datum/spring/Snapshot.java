@@ -36,16 +36,21 @@ final class Snapshot {
   final View view;
   // Maps each "{cipher}" value to its plain text. The trial of a change fills this map.
   final Map<Object, Object> decrypted = new ConcurrentHashMap<>();
+  // Null unless the application uses secrets.
+  final SealedProperties secrets;
   // The key is the name of the import's property source.
   private final Map<String, ImportedProperties> byLocation = new LinkedHashMap<>();
 
   Snapshot() {
     view = null;
+    secrets = null;
   }
 
   /** Parses and checks the keys. `earlier`, which may be null, reveals files that became empty. */
   Snapshot(Imports imports, View view, View earlier) throws IOException {
     this.view = view;
+    List<String> folders = imports.secretsFolders();
+    secrets = folders.isEmpty() ? null : new SealedProperties(view, folders);
     for (ImportLocation location : imports.locations) {
       var files = location.read(view, imports.profiles());
       location.checkFound(files, view);
@@ -66,6 +71,10 @@ final class Snapshot {
       }
       if (!badLevels.isEmpty()) {
         throw new IOException(badLevels.values().iterator().next() + " is no log level");
+      }
+      // Each import has the secrets, so that no file of a later import can override one.
+      if (secrets != null) {
+        active.add(0, secrets.document());
       }
       byLocation.put(location.sourceName(), new ImportedProperties(active));
     }

@@ -34,11 +34,12 @@ final class StartFailureListener implements ApplicationListener<SpringApplicatio
     if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
       application = event.getSpringApplication();
       environment = prepared.getEnvironment();
-    } else if (event instanceof ApplicationFailedEvent
+    } else if (event instanceof ApplicationFailedEvent failed
         && event.getSpringApplication() == application) {
       Imports imports = Imports.attachTo(environment);
       if (imports != null) {
         imports.choice().recordStart(false);
+        imports.failTrial(failed.getException());
       }
     }
   }

@@ -72,7 +72,7 @@ final class StartupChoice {
   }
 
   void recordVerdict(Snapshot snapshot, boolean isRefused) {
-    // A start never gets a rollout's values, so their refusal needs no marker.
+    // The next start gets the stored keys, so the refusal of a rollout needs no marker.
     if (!snapshot.isRollout() && (isRefused || wasRefused(snapshot))) {
       refused.set(isRefused ? snapshot : null);
     }
@@ -81,7 +81,7 @@ final class StartupChoice {
   /** Marks the chosen snapshot as failed, or clears the marker unless this run has failed. */
   synchronized void recordStart(boolean works) {
     hasFailed |= !works;
-    if (isFromDatum()) {
+    if (isFromDatum() && !preferred.isRollout()) {
       failed.set(hasFailed ? preferred : null);
     }
   }

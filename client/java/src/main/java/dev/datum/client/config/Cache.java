@@ -92,7 +92,7 @@ final class Cache {
       for (CacheFile.Key key : saved.keys) {
         values.put(ByteString.copyFrom(key.name), ByteString.copyFrom(key.value));
       }
-      return new View(values, saved.revision, true, options.strict);
+      return new View(values, saved.revision, true, options);
     } catch (IOException error) {
       throw new IOException("cannot use the cache file " + path + ": " + error.getMessage(), error);
     }

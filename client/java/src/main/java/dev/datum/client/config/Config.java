@@ -41,6 +41,10 @@ public final class Config implements AutoCloseable {
   // The keys of an ended trial for which onChange has thrown. It gets them again.
   private List<String> unreturned = List.of();
   private boolean isFromServer;
+  private boolean isOpen;
+  // The keys that the start has taken from a trial, until the stored keys have those values.
+  private List<String> triedAtStart = List.of();
+  private View atStart;
   // Handles the newest trial message that came while a written trial waited for its revision.
   private Runnable nextTrial;
   private volatile boolean closed;
@@ -68,11 +72,12 @@ public final class Config implements AutoCloseable {
     config.follower.start();
     try {
       config.awaitView();
+      config.awaitTrial();
     } catch (IOException | InterruptedException error) {
       config.close();
       throw error;
     }
-    if (options.cacheFile != null) {
+    if (options.cacheFile != null || options.secrets.identityFile != null) {
       config.saver.start();
     }
     changeHooks(runtime -> runtime.addShutdownHook(config.stopper));
@@ -133,6 +138,14 @@ public final class Config implements AutoCloseable {
     reporter.needsRestart(String.join(", ", settings));
   }
 
+  /**
+   * Counts a request that the application has served. A rollout fails if a larger share of the
+   * requests fails during its trial than before.
+   */
+  public void countRequest(boolean failed) {
+    reporter.requests.count(failed);
+  }
+
   /** Ends the connection, and saves the cache file. No callback runs afterwards. */
   @Override
   public void close() {
@@ -180,7 +193,7 @@ public final class Config implements AutoCloseable {
     synchronized (lock) {
       try {
         if (!closed) {
-          options.onError.accept(error);
+          options.onError.accept(options.secrets.mask(error));
         }
       } catch (Throwable failure) {
         System.getLogger("dev.datum").log(Level.ERROR, "onError has failed", failure);
@@ -214,6 +227,7 @@ public final class Config implements AutoCloseable {
 
   /** Ignores a message whose session has ended, because the next one brings the current trial. */
   void takeTrial(Session session, Trial sent) {
+    trials.checkBefore(sent.getRollout());
     synchronized (lock) {
       if (closed || session.isClosed() || stored == null) {
         return;
@@ -230,6 +244,10 @@ public final class Config implements AutoCloseable {
     View next = trials.over(stored);
     view = next;
     reporter.noteView(next);
+    if (!triedAtStart.isEmpty() && next.rollout() == 0) {
+      triedAtStart = next.changesSince(atStart).stream().filter(triedAtStart::contains).toList();
+      reporter.noteKept(String.join(", ", triedAtStart));
+    }
     List<String> tried = unreturned;
     if (before != null && before.rollout() != next.rollout()) {
       tried = union(tried, next.changesSince(before));
@@ -238,7 +256,7 @@ public final class Config implements AutoCloseable {
     unreturned = List.of();
     bindings.forEach(binding -> update(binding, next));
     try {
-      if (before != null && (!names.isEmpty() || before.stale() != next.stale())) {
+      if (isOpen && before != null && (!names.isEmpty() || before.stale() != next.stale())) {
         options.onChange.accept(next, names);
       }
     } catch (Throwable failure) {
@@ -285,7 +303,7 @@ public final class Config implements AutoCloseable {
   }
 
   private void failTrial(String why) {
-    reporter.noteFailure(why);
+    reporter.noteFailure(options.secrets.mask(why));
     trials.drop();
     if (!closed) {
       show(List.of());
@@ -360,7 +378,7 @@ public final class Config implements AutoCloseable {
     } else if (refusals.isEmpty() && isFromServer) {
       unsaved = view;
     }
-    reporter.judge(view, String.join("\n", refusals));
+    reporter.judge(view, options.secrets.mask(String.join("\n", refusals)));
   }
 
   private void awaitView() throws IOException, InterruptedException {
@@ -376,6 +394,25 @@ public final class Config implements AutoCloseable {
       if (view == null && (isRefused || next == null)) {
         String prefixes = String.join("\" and \"", options.followed);
         throw new IOException("cannot load \"" + prefixes + "\": " + cause);
+      }
+    }
+  }
+
+  /** Lets the application start with a trial, if a canary has needed a restart for it. */
+  private void awaitTrial() throws InterruptedException {
+    if (!view.stale() && !options.hasStarted) {
+      reporter.answered.await(options.timeout.toMillis(), TimeUnit.MILLISECONDS);
+    }
+    synchronized (lock) {
+      isOpen = true;
+      if (view.rollout() == 0) {
+        reporter.endStart();
+      } else if (!options.hasStarted) {
+        // No binding will judge the stored keys until the trial ends.
+        unsaved = null;
+        // A framework knows better what its start has kept.
+        triedAtStart = options.awaitsBinding ? List.of() : view.changesSince(stored);
+        atStart = triedAtStart.isEmpty() ? null : view;
       }
     }
   }
@@ -406,7 +443,11 @@ public final class Config implements AutoCloseable {
           return;
         }
         isLast = closed;
-        next = unsaved;
+        // The identity file may have changed.
+        if (!closed && options.secrets.opensMore(view)) {
+          show(List.of());
+        }
+        next = options.cacheFile == null ? null : unsaved;
       }
       pauseMs = next == null || save(next) ? SAVE_PAUSE_MS : FAILED_SAVE_PAUSE_MS;
     }

@@ -13,6 +13,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,7 +128,7 @@ final class Follower implements Runnable {
     int members = options.endpoints.size();
     View view = config.stored();
     if (failures > members && view != null && !view.stale()) {
-      config.publish(new View(view.values, view.revision(), true, options.strict), List.of());
+      config.publish(new View(view.values, view.revision(), true, options), List.of());
     }
     if (failures >= members && !mayFallBack()) {
       news.offer(Objects.requireNonNullElse(round.refusal, failure));
@@ -187,7 +188,7 @@ final class Follower implements Runnable {
     while (!config.closed()) {
       long revision = newestRevision(session);
       if (revision >= config.knownRevision()) {
-        followUntilCompacted(session, revision);
+        followUntilCompacted(session, revision, () -> {});
       } else {
         news.offer(new News("the standby is behind the cache file", false));
         Probers.rest();
@@ -201,14 +202,25 @@ final class Follower implements Runnable {
    */
   private void follow(Session session) throws InterruptedException {
     long revision = newestRevision(session);
-    Thread reports = config.reporter.start(session, config);
+    config.reporter.forget();
+    List<Thread> reports = new ArrayList<>();
+    Runnable report =
+        () -> {
+          if (reports.isEmpty()) {
+            reports.add(config.reporter.start(session, config));
+          }
+        };
     try {
+      // The very first report may bring a trial, which needs the keys.
+      if (config.stored() != null) {
+        report.run();
+      }
       while (!config.closed()) {
-        followUntilCompacted(session, revision);
+        followUntilCompacted(session, revision, report);
         revision = newestRevision(session);
       }
     } finally {
-      reports.interrupt();
+      reports.forEach(Thread::interrupt);
     }
   }
 
@@ -216,11 +228,13 @@ final class Follower implements Runnable {
     return session.newestRevision(ranges.get(0));
   }
 
-  private void followUntilCompacted(Session session, long revision) throws InterruptedException {
+  private void followUntilCompacted(Session session, long revision, Runnable afterLoad)
+      throws InterruptedException {
     // A watch that begins after the newest revision gets no progress. So these repeat a revision.
     WatchCreateRequest.Builder watch = WatchCreateRequest.newBuilder().setStartRevision(revision);
     try {
       load(session, revision);
+      afterLoad.run();
       session.watch(
           ranges.stream()
               .map(range -> watch.setKey(range.getKey()).setRangeEnd(range.getRangeEnd()).build())
@@ -266,7 +280,7 @@ final class Follower implements Runnable {
     }
     Map<ByteString, ByteString> values = new HashMap<>();
     ranges.forEach(range -> read(session, range, at, values));
-    config.publishLoad(new View(values, at, session.stale(), options.strict));
+    config.publishLoad(new View(values, at, session.stale(), options));
     news.offer(new News("loaded", false));
   }
 
@@ -303,7 +317,7 @@ final class Follower implements Runnable {
       }
     }
     long revision = events.get(events.size() - 1).getKv().getModRevision();
-    config.publish(new View(values, revision, session.stale(), options.strict), List.copyOf(names));
+    config.publish(new View(values, revision, session.stale(), options), List.copyOf(names));
   }
 
   private ByteString nameOf(KeyValue datum) {

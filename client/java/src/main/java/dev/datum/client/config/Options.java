@@ -31,17 +31,20 @@ public final class Options {
   PemFiles pemFiles;
   OwnGrpc ownGrpc;
   String name = "";
+  String program = "";
   final Map<String, String> labels = new TreeMap<>();
   HealthCheck health;
   boolean hasOnChange;
   boolean strict;
   boolean awaitsBinding;
+  boolean hasStarted;
   String username = "";
   String password = "";
   Path tokenFile;
   Duration timeout = Duration.ofSeconds(5);
   Duration openTimeout = Duration.ofSeconds(30);
   Path cacheFile;
+  Secrets secrets = new Secrets(null);
   BiConsumer<View, List<String>> onChange = (view, names) -> {};
   Consumer<Throwable> onError =
       error -> System.getLogger("dev.datum").log(Level.WARNING, error.getMessage());
@@ -85,13 +88,19 @@ public final class Options {
     return this;
   }
 
+  /** Replaces the main class in the default name, which keeps the host. */
+  public Options program(String program) {
+    this.program = program;
+    return this;
+  }
+
   /** A stage of a rollout can name a label, such as "zone=a". */
   public Options label(String name, String value) {
     labels.put(name, value);
     return this;
   }
 
-  /** The check runs each second while the application tries a rollout. */
+  /** The check runs once before the application tries a rollout, and each second meanwhile. */
   public Options health(HealthCheck check) {
     health = check;
     return this;
@@ -106,6 +115,15 @@ public final class Options {
   /** For frameworks: no view is saved or reported until there is a binding that can judge it. */
   public Options awaitBinding() {
     awaitsBinding = true;
+    return this;
+  }
+
+  /**
+   * For frameworks: the application has read its settings already, so it cannot try those that need
+   * a restart.
+   */
+  public Options afterStart() {
+    hasStarted = true;
     return this;
   }
 
@@ -180,6 +198,15 @@ public final class Options {
    */
   public Options cacheFile(Path path) {
     cacheFile = path.toAbsolutePath();
+    return this;
+  }
+
+  /**
+   * {@link View#secret} opens sealed values with the secret keys that age-keygen has written to
+   * this file. The file may change while the application runs.
+   */
+  public Options identityFile(Path path) {
+    secrets = new Secrets(path);
     return this;
   }
 

@@ -13,8 +13,13 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -28,10 +33,15 @@ final class Reporter {
       new AtomicLong(UUID.randomUUID().getLeastSignificantBits() << 16);
 
   final ReadKeys readKeys = new ReadKeys();
+  final Requests requests = new Requests();
+  // Opens when the member has answered a call, or the call has ended.
+  final CountDownLatch answered = new CountDownLatch(1);
   private final Options options;
   private final ReportRequest.Builder report = ReportRequest.newBuilder();
   private boolean hasJudged;
   private boolean shutsDown;
+  // The keys whose values the start has taken from a trial that was not written.
+  private String kept = "";
   // The rollout of a trial that has arrived, and waits for a long callback. Reports name it,
   // because the application will load the trial even if the rollout ends meanwhile.
   private long arrived;
@@ -42,6 +52,7 @@ final class Reporter {
   Reporter(Options options) {
     this.options = options;
     report.setId(LAST_ID.incrementAndGet());
+    report.setStarts(!options.hasStarted);
     options.followed.forEach(prefix -> report.addPrefixes(ByteString.copyFromUtf8(prefix)));
     options.labels.forEach((name, value) -> report.addLabels(name + "=" + value));
     // An application without any callback may have read its settings only at its start.
@@ -67,12 +78,37 @@ final class Reporter {
   }
 
   /** Returns true if the application has failed its trial already. */
-  synchronized boolean noteRollout(long id) {
-    if (report.getRollout() != id) {
-      report.setRollout(id).clearTrialFailure();
+  synchronized boolean noteRollout(Trial sent) {
+    if (report.getRollout() != sent.getRollout()) {
+      requests.addTo(report);
+      final boolean starts = report.getStarts() && report.getRollout() == 0;
       noteTried(0);
+      report.setRollout(sent.getRollout()).clearTrialFailure().setStarts(starts);
+      report.getDuringBuilder().clear();
+      if (sent.hasBefore()) {
+        report.setBefore(sent.getBefore());
+      }
     }
     return !report.getTrialFailure().isEmpty();
+  }
+
+  /** True until the application has its first keys, or is healthy with a trial from its start. */
+  synchronized boolean isStarting() {
+    return report.getStarts();
+  }
+
+  synchronized void endStart() {
+    report.clearStarts();
+    notifyAll();
+  }
+
+  /** The health checks that have failed since before the trial. */
+  synchronized List<String> failing() {
+    return List.of(report.getBefore().getFailing().split(", "));
+  }
+
+  synchronized void noteFailing(Collection<String> names) {
+    report.getBeforeBuilder().setFailing(String.join(", ", names));
   }
 
   /** A slow exit must not count as bake time. */
@@ -87,6 +123,7 @@ final class Reporter {
       report.clearAcceptedRevision();
     }
     report.setTriedMs(tried);
+    report.setStarts(report.getStarts() && milliseconds == 1);
     notifyAll();
   }
 
@@ -99,7 +136,7 @@ final class Reporter {
   void sayStop() {
     CompletableFuture<Status> last;
     synchronized (this) {
-      if (!hasJudged || !report.getTries()) {
+      if (report.getRollout() == 0 && (!hasJudged || !report.getTries())) {
         return;
       }
       report.setStops(true);
@@ -112,6 +149,10 @@ final class Reporter {
   synchronized void needsRestart(String settings) {
     report.setNeedsRestart(cut(settings, Limit.REFUSAL_BYTES_MAX));
     notifyAll();
+  }
+
+  synchronized void noteKept(String names) {
+    kept = cut(names, Limit.REFUSAL_BYTES_MAX);
   }
 
   /** The refusal is empty if the view is accepted. */
@@ -131,13 +172,16 @@ final class Reporter {
     notifyAll();
   }
 
+  /** For a new connection. After a restore, the same numbers mean other revisions. */
+  synchronized void forget() {
+    report.clearAcceptedRevision().clearRefusedRevision().clearRefusal();
+  }
+
   /**
    * Reports until the returned thread is interrupted. So the application stays listed during a long
    * callback, and gets its changes also if the member takes no reports.
    */
-  synchronized Thread start(Session session, Config config) {
-    // After a restore, the same numbers mean other revisions.
-    report.clearAcceptedRevision().clearRefusedRevision().clearRefusal();
+  Thread start(Session session, Config config) {
     Thread thread = new Thread(() -> keepReporting(session, config), "datum-config-report");
     thread.setDaemon(true);
     thread.start();
@@ -148,7 +192,8 @@ final class Reporter {
     String name = cut(options.name.isEmpty() ? defaultName() : options.name, Limit.NAME_BYTES_MAX);
     try {
       for (Causes told = new Causes(); !session.isClosed(); ) {
-        Status ended = send(session, name, config);
+        final Status ended = send(session, name, config);
+        answered.countDown();
         // Pause first: if the session fails too, its own error is enough.
         Thread.sleep(options.timeout.toMillis() / 3);
         // End the trial, because without the Report call no abort of the rollout would arrive.
@@ -185,6 +230,7 @@ final class Reporter {
                       noteArrival(0);
                     }
                   }
+                  answered.countDown();
                 }
 
                 @Override
@@ -202,16 +248,25 @@ final class Reporter {
       end = ended;
       while (!ended.isDone()) {
         long held = acceptsFrom - System.nanoTime();
-        if (hasJudged) {
+        if (hasJudged || report.getStarts() || report.getRollout() != 0) {
+          requests.addTo(report);
           ReportRequest.Builder sent = report.clone().setName(name);
           if (arrived != 0 && sent.getRollout() == 0 && sent.getTriedMs() == 0) {
             sent.setRollout(arrived).clearTrialFailure();
           }
-          sent.addAllReadKeys(readKeys.checksums(options.prefix));
+          if (!sent.getStarts()) {
+            sent.addAllReadKeys(readKeys.checksums(options.prefix));
+          }
+          if (sent.getNeedsRestart().isEmpty()) {
+            sent.setNeedsRestart(kept);
+          }
           if (sent.getTriedMs() > 0 && sent.getNeedsRestart().isEmpty()) {
             sent.setNeedsRestart(cut(readKeys.anyUntried(), Limit.REFUSAL_BYTES_MAX));
           }
-          call.sendMessage((held > 0 ? sent.clearAcceptedRevision().clearTries() : sent).build());
+          if (held > 0) {
+            sent.clearAcceptedRevision().clearTries();
+          }
+          call.sendMessage(sent.setTries(sent.getTries() || sent.getTriedMs() > 0).build());
           if (sent.getStops()) {
             call.halfClose();
             break;
@@ -236,10 +291,15 @@ final class Reporter {
   }
 
   /** The arguments are left out, because they may have secrets. */
-  private static String defaultName() {
-    String program = System.getProperty("sun.java.command", "java").split(" ", 2)[0];
+  private String defaultName() {
+    String main = System.getProperty("sun.java.command", "java").split(" ", 2)[0];
+    String program = options.program.isEmpty() ? main.replaceAll(".*[/\\\\]", "") : options.program;
     try {
-      return program.replaceAll(".*[/\\\\]", "") + "@" + InetAddress.getLocalHost().getHostName();
+      // A start waits for the first report, and getLocalHost may wait for a name server.
+      Path linux = Path.of("/proc/sys/kernel/hostname");
+      boolean isLinux = Files.isReadable(linux);
+      String host = isLinux ? Files.readString(linux) : InetAddress.getLocalHost().getHostName();
+      return program + "@" + host.strip();
     } catch (IOException hostHasNoName) {
       return program;
     }

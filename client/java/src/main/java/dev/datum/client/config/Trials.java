@@ -4,15 +4,21 @@ package dev.datum.client.config;
 
 import com.google.protobuf.ByteString;
 import dev.datum.client.applicationspb.Trial;
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
  * Lays the values of a rollout over the stored keys, and checks the health meanwhile. All methods
- * need the lock of the Config.
+ * but checkBefore need the lock of the Config.
  */
 final class Trials {
   private static final long HEALTH_PAUSE_MS = 1_000;
@@ -34,6 +40,10 @@ final class Trials {
   // Null unless a return to the stored keys will be repeated.
   private Thread returner;
   private long returnPauseMs = FIRST_RETURN_PAUSE_MS;
+  // The last rollout before whose trial the health was checked.
+  private final AtomicLong checkedFor = new AtomicLong();
+  // The checks that have failed since a trial. They are no old trouble, or a retry would pass.
+  private final Set<String> harmed = ConcurrentHashMap.newKeySet();
 
   Trials(Options options, Reporter reporter, Object lock, Consumer<Throwable> onUnhealthy) {
     this.options = options;
@@ -57,13 +67,24 @@ final class Trials {
     }
   }
 
+  /** Runs the health check once before a trial, so that an old trouble fails no rollout. */
+  void checkBefore(long rollout) {
+    boolean isNew = rollout != 0 && checkedFor.getAndSet(rollout) != rollout;
+    if (isNew && options.health != null && !reporter.isStarting()) {
+      Set<String> failing = new TreeSet<>(options.health.failures().keySet());
+      harmed.retainAll(failing);
+      failing.removeAll(harmed);
+      reporter.noteFailing(failing);
+    }
+  }
+
   /** Returns true if the application needs another view. */
   boolean take(Session session, Trial sent, View stored) {
     final boolean hadOne = trial != null;
     if (hadOne && trial.getRollout() == sent.getRollout()) {
       return false;
     }
-    boolean hasFailed = reporter.noteRollout(sent.getRollout());
+    boolean hasFailed = reporter.noteRollout(sent);
     if (hadOne && sent.getWrittenAs() > stored.revision()) {
       trial = trial.toBuilder().setWrittenAs(sent.getWrittenAs()).build();
       writtenIn = session;
@@ -150,17 +171,35 @@ final class Trials {
   }
 
   private void keepChecking() {
+    Causes told = new Causes();
     for (long began = System.nanoTime(); checker == Thread.currentThread(); ) {
       try {
         Thread.sleep(HEALTH_PAUSE_MS);
-        long tried = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
-        if (options.health != null && checker == Thread.currentThread()) {
-          options.health.check();
-          if (options.health.isStarting()) {
-            began = System.nanoTime();
-            continue;
+        final long tried = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
+        boolean checks = options.health != null && checker == Thread.currentThread();
+        Map<String, Throwable> failures = checks ? options.health.failures() : Map.of();
+        Map<String, Throwable> fresh = new TreeMap<>(failures);
+        fresh.keySet().removeAll(reporter.failing());
+        // Only a framework knows when its start is over. Other programs show it by a good check.
+        boolean isStarting =
+            fresh.isEmpty()
+                ? checks && options.health.isStarting()
+                : reporter.isStarting() && !options.awaitsBinding;
+        if (isStarting) {
+          for (Throwable failure : fresh.values()) {
+            String text = "the start is not healthy yet: " + Causes.messageOf(failure);
+            if (told.isNew("", text)) {
+              unlessDropped(() -> options.onError.accept(new IOException(text, failure)));
+            }
           }
+          began = System.nanoTime();
+          continue;
         }
+        if (!fresh.isEmpty()) {
+          harmed.addAll(fresh.keySet());
+          throw fresh.values().iterator().next();
+        }
+        unlessDropped(() -> reporter.noteFailing(failures.keySet()));
         unlessDropped(() -> reporter.noteTried(tried));
       } catch (Throwable failure) {
         unlessDropped(() -> onUnhealthy.accept(failure));

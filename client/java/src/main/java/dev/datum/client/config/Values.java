@@ -2,7 +2,6 @@
 
 package dev.datum.client.config;
 
-import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
@@ -21,7 +20,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import org.yaml.snakeyaml.error.MarkedYAMLException;
 
 /** Converts a value to an application's type. The name of its key gives the format. */
 final class Values {
@@ -124,32 +122,21 @@ final class Values {
   private static <T> T read(ObjectReader reader, String document, Flaws flaws) throws IOException {
     try {
       return reader.with(DeserializationFeature.FAIL_ON_NUMBERS_FOR_ENUMS).readValue(document);
+    } catch (UnrecognizedPropertyException error) {
+      String name = error.getPropertyName();
+      JsonNode value = reader.readTree(document).findPath(name);
+      if (!value.isNull() && !"".equals(value.textValue())) {
+        throw error;
+      }
+      // The name may be the rest of a password, after a comma or a line end.
+      String reason = ParserErrors.reasonOf(error).replace(name + " is unknown", "*** is unknown");
+      throw new IOException(reason + ", and has no value");
     } catch (JsonMappingException error) {
       T value = reader.readValue(document);
       // The strict mode of 0.3 has accepted a number for an enum.
-      flaws.warn("Check", reasonOf(error));
+      flaws.warn("Check", ParserErrors.reasonOf(error));
       return value;
     }
-  }
-
-  /** Names the field or the line. The libraries' own texts also quote the lines around it. */
-  static String reasonOf(Exception error) {
-    if (error instanceof MarkedYAMLException marked && marked.getProblemMark() != null) {
-      return "line " + (marked.getProblemMark().getLine() + 1) + ": " + marked.getProblem();
-    }
-    if (error instanceof JsonMappingException misfit && !misfit.getPath().isEmpty()) {
-      StringBuilder path = new StringBuilder();
-      for (JsonMappingException.Reference step : misfit.getPath()) {
-        String name = step.getFieldName();
-        path.append(name == null ? "[" + step.getIndex() + "]" : "." + name);
-      }
-      boolean isUnknown = error instanceof UnrecognizedPropertyException;
-      return Fields.named(path.toString())
-          + (isUnknown ? " is unknown" : ": " + misfit.getOriginalMessage());
-    }
-    return error instanceof JacksonException other
-        ? other.getOriginalMessage()
-        : Causes.messageOf(error);
   }
 
   static String several(List<?> documents) {

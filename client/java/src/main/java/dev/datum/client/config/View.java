@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** The keys of the prefix at one revision. A view never changes. */
@@ -15,32 +17,32 @@ public final class View {
   final Map<ByteString, ByteString> values;
   private final long revision;
   private final boolean stale;
-  private final boolean strict;
+  private final Options options;
   private final long rollout;
   private final ReadKeys readKeys;
 
-  View(Map<ByteString, ByteString> values, long revision, boolean stale, boolean strict) {
-    this(values, revision, stale, strict, 0, new ReadKeys());
+  View(Map<ByteString, ByteString> values, long revision, boolean stale, Options options) {
+    this(values, revision, stale, options, 0, new ReadKeys());
   }
 
   private View(
       Map<ByteString, ByteString> values,
       long revision,
       boolean stale,
-      boolean strict,
+      Options options,
       long rollout,
       ReadKeys readKeys) {
     this.values = values;
     this.revision = revision;
     this.stale = stale;
-    this.strict = strict;
+    this.options = options;
     this.rollout = rollout;
     this.readKeys = readKeys;
   }
 
   /** This view as the application gets it. */
   View shown(Map<ByteString, ByteString> values, long rollout, ReadKeys readKeys) {
-    return new View(values, revision, stale, strict, rollout, readKeys);
+    return new View(values, revision, stale, options, rollout, readKeys);
   }
 
   /** The names whose values differ, sorted. `earlier` may be null. */
@@ -86,6 +88,33 @@ public final class View {
   }
 
   /**
+   * Opens a sealed value with {@link Options#identityFile}. The other methods return the
+   * ciphertext, and so does the cache file.
+   *
+   * @throws IOException if the key or the identity is missing, if the value is not sealed or is
+   *     damaged, or if it is sealed for other identities
+   */
+  public byte[] secret(String name) throws IOException {
+    ByteString sealed = find(name).orElseThrow(() -> bad(name, "the key does not exist", null));
+    try {
+      return options.secrets.open(name, sealed);
+    } catch (IOException error) {
+      throw bad(name, error.getMessage(), error);
+    }
+  }
+
+  /** Like {@link #secret} for each name that begins with `folder`. The result leaves that out. */
+  public SortedMap<String, byte[]> secrets(String folder) throws IOException {
+    SortedMap<String, byte[]> all = new TreeMap<>();
+    for (String name : values.keySet().stream().map(ByteString::toStringUtf8).sorted().toList()) {
+      if (name.startsWith(folder)) {
+        all.put(name.substring(folder.length()), secret(name));
+      }
+    }
+    return all;
+  }
+
+  /**
    * Converts a value with Jackson. A name that ends in .json or .properties has that format, and
    * others are YAML. A String gets the text. Without {@link Options#strict}, unknown fields are
    * ignored, so that older programs can read newer files. A record's missing number is an error. A
@@ -105,18 +134,22 @@ public final class View {
   private <T> List<T> convert(String name, Class<T> type, boolean takesSeveral) throws IOException {
     ByteString bytes = find(name).orElseThrow(() -> bad(name, "the key does not exist", null));
     try {
-      return new Values(name, strict).convert(bytes, type, takesSeveral);
+      return new Values(name, options.strict).convert(bytes, type, takesSeveral);
     } catch (IOException | RuntimeException error) {
-      throw bad(name, Values.reasonOf(error), error);
+      throw bad(name, ParserErrors.reasonOf(error), ParserErrors.causeOf(error));
     }
   }
 
   private Optional<ByteString> find(String name) {
     readKeys.note(name, rollout != 0);
-    return Optional.ofNullable(values.get(ByteString.copyFromUtf8(name)));
+    return Optional.ofNullable(stored(name));
   }
 
-  private static IOException bad(String name, String why, Exception cause) {
+  ByteString stored(String name) {
+    return values.get(ByteString.copyFromUtf8(name));
+  }
+
+  private static IOException bad(String name, String why, Throwable cause) {
     return new IOException("\"" + name + "\": " + why, cause);
   }
 }

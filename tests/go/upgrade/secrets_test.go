@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package upgrade
+
+import (
+	"strings"
+	"testing"
+
+	"datum.dev/tests/configuration/rig"
+	"datum.dev/tests/must"
+)
+
+func TestRecipientsNeedTheNewFormatAndOlderReleasesRefuseTheirBackup(t *testing.T) {
+	m, keys := start(t, 1), rig.Identities(t, "own", "spare")
+	if m.oldFormat >= 8 {
+		t.Skip("the old release knows recipients")
+	}
+	// With the approval, an old member would take the policy and drop its recipients.
+	policy := []string{"policy", "set", "/secrets/", "--approvals=1", "--recipients-file=" + keys + "all.pub"}
+	for _, member := range m.Members {
+		if output, err := m.new.Run("root", member, policy...); err == nil || !strings.Contains(output+err.Error(), "recipients need format 8") {
+			t.Fatal(member.Name, output, err)
+		}
+	}
+	m.replace(m.Member(0), m.new)
+	must.Succeed(t, m.new.Raise("root", m.Members))
+	must.Return[string](t)(m.new.Run("root", m.Member(0), policy...))
+	backup := t.TempDir() + "/backup.db"
+	must.Return[string](t)(m.new.Run("root", m.Member(0), "snapshot", "save", backup))
+	if output, err := m.old.Run("root", m.Member(0), "snapshot", "restore", backup, "--data-dir="+t.TempDir()+"/data"); err == nil || !strings.Contains(output+err.Error(), "has format 8") {
+		t.Fatal("the old release does not refuse the backup:", output, err)
+	}
+}
