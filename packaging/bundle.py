@@ -15,20 +15,29 @@ from release import Release
 
 
 def glibc(release: Release) -> set[Path]:
-    owners = licences.owners(linked.shared_libraries(release.programs.values()))
+    libraries = linked.shared_libraries(release.programs.values())
+    owners = licences.owners(library for library in libraries if not linked.is_runtime(library))
     return {library for library, package in owners.items() if package == "libc6"}
 
 
-def install(release: Release, prefix: Path) -> set[Path]:
-    """Fills bin/ and lib/datum/. Returns the files whose licences the package needs."""
-    system = glibc(release)
-    libraries = linked.shared_libraries(release.programs.values()) - system
+def install_with(libraries: set[Path], release: Release, prefix: Path) -> list[Path]:
+    """Fills bin/ and lib/datum/. Returns the programs, which prefer the libraries there."""
     for library in libraries:
         files.copy(library, prefix / "lib/datum" / library.name)
+        if linked.is_runtime(library):
+            files.output_of("strip", "--strip-debug", prefix / "lib/datum" / library.name)
     programs = release.install_programs(prefix / "bin")
     for program in programs:
         # Unlike RUNPATH, RPATH also counts for the libraries that libraries load.
         files.output_of("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/datum", program)
+    return programs
+
+
+def install(release: Release, prefix: Path) -> set[Path]:
+    """Returns the files whose licences the package needs."""
+    system = glibc(release)
+    libraries = linked.shared_libraries(release.programs.values()) - system
+    programs = install_with(libraries, release, prefix)
     for library in linked.shared_libraries(programs) - system:
         if not library.resolve().is_relative_to(prefix.resolve()):
             sys.exit(f"the bundled programs still load {library}")

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import files
+import linked
 from release import Release
 
 # The name and version of each package's source package.
@@ -23,6 +24,9 @@ are in common-licenses/. console.txt has the licences of the npm packages in the
 `apt-get source SOURCE=VERSION` gets the source code. Bundled shared libraries are unchanged copies,
 and you may replace them. Some have the LGPL or the GPL: if you pass them on, you must also offer
 their source code.
+
+libstdc++ and libgcc_s are those of GCC {gcc} (https://gcc.gnu.org), without debug information.
+libstdc++6.copyright has their licence, which is the GPL with GCC's runtime exception.
 
 """
 
@@ -58,12 +62,13 @@ def reviewed_sources(paths: Iterable[Path]) -> Sources:
 
 
 def write(release: Release, bundled: Iterable[Path], directory: Path) -> Sources:
-    packages = reviewed_sources(bundled)
+    packages = reviewed_sources(path for path in bundled if not linked.is_runtime(path))
     table = "".join(f"{package:32} {'='.join(source)}\n" for package, source in packages.items())
-    files.write(directory / "BUNDLED", f"{INTRODUCTION}{'PACKAGE':32} SOURCE=VERSION\n{table}")
+    introduction = INTRODUCTION.format(gcc=files.output_of("g++", "-dumpfullversion").strip())
+    files.write(directory / "BUNDLED", f"{introduction}{'PACKAGE':32} SOURCE=VERSION\n{table}")
     files.copy(files.CHECKOUT / "LICENSE", directory / "LICENSE")
     files.copy(release.console_licences, directory / "console.txt")
-    for package in packages:
+    for package in (*packages, "libstdc++6"):
         notice = Path("/usr/share/doc", package, "copyright")
         files.copy(notice, directory / f"{package}.copyright")
         for name in re.findall(rf"{COMMON}/([\w.-]*\w)", notice.read_text(errors="replace")):

@@ -24,6 +24,11 @@ def shared_libraries(programs: Iterable[Path]) -> set[Path]:
     return {Path(path) for path in re.findall(r"=> (/.+) \(0x", listed)}
 
 
+def is_runtime(library: Path) -> bool:
+    """Whether it belongs to the compiler, which is newer than that of most systems."""
+    return library.name.startswith(("libstdc++.so", "libgcc_s.so"))
+
+
 def static_libraries(program: Path) -> set[Path]:
     """Reads the linker's command line, which Bazel keeps beside the program."""
     found = set()

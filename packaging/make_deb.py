@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian package. It uses the building system's shared libraries, with their updates."""
+"""The Debian package. It uses the building system's shared libraries, except the C++ runtime."""
 
 import gzip
 import hashlib
 from pathlib import Path
 from string import Template
 
+import bundle
 import files
 import licences
 import linked
@@ -56,7 +57,8 @@ def write_control(release: Release, root: Path, depends: str, sources: licences.
 
 def build(release: Release, work: Path) -> Path:
     root = work / "debian/datum"
-    programs = release.install_programs(root / "usr/bin")
+    runtime = set(filter(linked.is_runtime, linked.shared_libraries(release.programs.values())))
+    programs = bundle.install_with(runtime, release, root / "usr")
     for source, path in COPIES.items():
         files.copy(SOURCES / source, root / path)
     for shell, path in COMPLETIONS.items():

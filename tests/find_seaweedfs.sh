@@ -15,7 +15,7 @@ export PATH=$weed_home:$PATH
   flock 9
   if [ ! -x weed ] && [ "$(uname -m)" = x86_64 ]; then
     # conda's own library knows where the channel is. Few machines have conda itself.
-    python3 -m pip install --quiet --upgrade --target work py-rattler==0.30.0
+    python3 -m pip install --quiet --upgrade --target work py-rattler==0.30.2
     channel=$(PYTHONPATH=work python3 -c \
       'import rattler; print(rattler.Channel("conda-forge").base_url)')
     curl --fail --silent --show-error --location --retry 3 --output work/package \

@@ -28,7 +28,7 @@ package_with_jars() {
   mkdir -p ~/.m2
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" flock ~/.m2/datum.lock \
     mvn --quiet --batch-mode -f "$1" package "-DoutputDirectory=$PWD/$2" "${@:3}" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies >&2
+    org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies >&2
   find "$1/target" -maxdepth 1 -name '*[0-9].jar' ! -name 'original-*' -exec cp {} "$2" ';'
 }
 

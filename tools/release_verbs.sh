@@ -70,6 +70,8 @@ build_release() {
     cd "$directory/source" || exit
     local package=client/ctl
     [ -d $package ] || package=client
+    # Releases up to 0.4 need the system's g++.
+    [ -e tools/setup/toolchain ] || PATH=/usr/bin:$PATH
     # The commit's .bazelrc names the same disk cache. --batch leaves no Bazel server behind.
     ./bazelw --batch "--output_base=$directory/bazel" build //server "//$package:datumctl" 9>&-
     install bazel-bin/server/server "$directory/server"

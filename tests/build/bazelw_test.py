@@ -5,13 +5,14 @@
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-REAL = ["awk", "bash", "cat", "cp", "cut", "dirname", "dpkg", "env", "grep", "mkdir", "mktemp",
-        "mv", "python3", "readlink", "rm", "sed", "sha256sum", "sort", "tail", "touch", "true"]
+REAL = ["awk", "bash", "cat", "cp", "cut", "dirname", "dpkg", "env", "flock", "grep", "ln", "mkdir",
+        "mktemp", "mv", "readlink", "rm", "sed", "sha256sum", "sort", "tail", "touch", "true"]
 
 
 class BazelwTest(unittest.TestCase):
@@ -24,13 +25,15 @@ class BazelwTest(unittest.TestCase):
         (self.work / "bin").mkdir()
         for name in REAL:
             (self.work / "bin" / name).symlink_to(f"/usr/bin/{name}")
+        (self.work / "bin/python3").symlink_to(sys.executable)
         lists = "".join(path.read_text() for path in self.root.glob("third_party/*.txt"))
         self.offered = {name: f"4:{oldest or 1}-1" for name, oldest
                         in re.findall(r"(?m)^([^#\s|]+)(?: >=(\S+))?", lists)}
         self.installed = {}
         for name, script in {"apt-get": "", "system-bazel": "", "sudo": 'exec "$@"',
                              "apt-cache": "cat ~/offered", "dpkg-query": "cat ~/installed",
-                             "id": "echo 1000", "nproc": "echo 8", "g++": "echo 13"}.items():
+                             "id": "echo 1000", "nproc": "echo 8", "g++": "echo 16.2.0",
+                             "node": "echo v26.1.0", "javac": "echo javac 25"}.items():
             self.program(name, script)
         self.write("proc/meminfo", f"MemTotal: {64 << 20} kB\n")
         self.write("proc/self/cgroup", "0::/a/b\n")
@@ -77,11 +80,10 @@ class BazelwTest(unittest.TestCase):
             self.assertIn("libgtest-dev", self.calls("apt-get install")[0])
             self.assertNotRegex(self.calls("apt-get install")[0], "clang|chromium|xfsprogs")
 
-    def test_further_suites_get_their_packages_or_alternatives(self):
-        self.offered["clang-tidy-19"] = self.offered.pop("clang-tidy-22")
+    def test_further_suites_get_their_packages(self):
         self.bazelw("test", ":a",
                     DATUM_MORE_PACKAGES="third_party/debian_further_test_packages.txt")
-        self.assertRegex(self.calls("apt-get install")[0], "clang-tidy-19.*libgtest-dev")
+        self.assertRegex(self.calls("apt-get install")[0], "clang-tidy-22.*libgtest-dev")
 
     def test_a_complete_system_needs_no_sudo_and_hears_the_time_once(self):
         self.installed = self.offered
@@ -90,6 +92,19 @@ class BazelwTest(unittest.TestCase):
         self.assertEqual((self.bazelw("run", "//server"), self.calls("sudo")), ("", []))
         self.assertNotIn("minutes", self.bazelw("test", "//tests/docs:all"))
         self.assertIn("running the tests then takes about", self.bazelw("test", "//..."))
+
+    def test_an_old_program_is_replaced_once_and_a_failed_download_is_repeated(self):
+        self.program("node", "echo v9.11.2")
+        self.program("system-bazel", 'node --version >&2')
+        self.program("from_conda.py", "exit 5")
+        shutil.copy(self.work / "bin/from_conda.py", self.root / "tools/setup")
+        self.assertIn("PATH has no node 26", self.bazelw("build", code=5))
+        self.program("from_conda.py", """mkdir -p "$1/bin"; cp ~/bin/node "$1/bin"
+            sed -i s/v9.11.2/v26.3.0/ "$1/bin/node" """)
+        shutil.copy(self.work / "bin/from_conda.py", self.root / "tools/setup")
+        for downloads in (1, 0):
+            self.assertIn("v26.3.0", self.bazelw("build"))
+            self.assertEqual(len(self.calls("from_conda.py")), downloads)
 
     def test_a_wrong_version_is_named_and_nothing_is_installed(self):
         for version in ("6.11.4-3", "8.3.2-1", "10.4.2-1"):

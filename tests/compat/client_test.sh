@@ -59,7 +59,7 @@ case "$client" in
     ;;
   */Cargo.toml)
     command -v cargo >/dev/null ||
-      { echo "this test needs cargo in PATH; tools/dev compat installs it" >&2; exit 1; }
+      { echo "this test needs cargo 1.100 in PATH" >&2; exit 1; }
     cp -RL "$(dirname "$2")" "$work/crate"
     chmod -R u+w "$work/crate"
     CARGO_TARGET_DIR="$HOME/.cache/datum-cargo" \

@@ -15,7 +15,7 @@ trap 'rm -rf "$work"' EXIT
 source tests/go/run_go.sh
 for tool in mvn javac; do
   if ! command -v "$tool" >/dev/null; then
-    echo "this test needs $tool in PATH (Debian: maven, openjdk-17-jdk-headless); there is none" >&2
+    echo "this test needs $tool in PATH; ./bazelw installs it" >&2
     exit 1
   fi
 done

@@ -20,7 +20,8 @@ ln -s "$modules" "$work/node_modules"
 NODE_PATH=$modules "$modules/.bin/esbuild" "tests/console/$file" --bundle --platform=node \
   --format=esm --packages=external --preserve-symlinks --sourcemap=inline --log-level=warning \
   --outfile="$work/program.mjs"
-tests/own_network.sh node --enable-source-maps "$work/program.mjs" "$@" | tee "$work/output"
+tests/own_network.sh node --enable-source-maps --test-reporter=tap "$work/program.mjs" "$@" |
+  tee "$work/output"
 
 if [[ $file == *_test.ts ]]; then
   grep -q '^# pass [1-9]' "$work/output" || { echo "no test has passed" >&2; exit 1; }

@@ -11,7 +11,7 @@ mkdir -p "$tools"
 (
   flock 9
   [ ! -f "$tools/complete" ] || exit 0
-  python3 -m pip install --quiet --upgrade --target "$PYTHONPATH" py-rattler==0.30.0 PyYAML==6.0.3
+  python3 -m pip install --quiet --upgrade --target "$PYTHONPATH" py-rattler==0.30.2 PyYAML==6.0.5
   python3 - "kubernetes-helm==$version" "$tools" <<'END'
 import asyncio, os, sys, rattler
 system = rattler.VirtualPackage.detect()

@@ -6,7 +6,9 @@ RELEASE has source/, server and datumctl, as `tools/dev upgrade` keeps them.
 
 import importlib
 import os
+import re
 import shutil
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -22,6 +24,14 @@ def build(built: Path, output: Path) -> None:
         # Only the list of licences needs these outputs of Bazel, which are not kept.
         for name in ("server-2.params", "datumctl-2.params", "licences"):
             (work / name).touch()
+        # These scripts know only the system's C++ runtime. The loader may prefer a newer one.
+        listed = subprocess.check_output(["dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1"])
+        for path in map(Path, re.findall(r"(?m)^/.*/lib[\w+]+\.so\.[\d.]+$", listed.decode())):
+            (work / "runtime").mkdir(exist_ok=True)
+            link = work / "runtime" / ".".join(path.name.split(".")[:3])
+            if not path.is_symlink():
+                link.symlink_to(path)
+        os.environ["LD_LIBRARY_PATH"] = str(work / "runtime")
         release = importlib.import_module("release").Release.of(
             work / "server", work / "datumctl", work / "licences", quick=True)
         (work / "packages").mkdir()

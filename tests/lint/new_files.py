@@ -22,11 +22,13 @@ from pathlib import Path
 import lint
 import tidy
 
-RUFF_VERSION = "0.17.5"
-CHECKSTYLE_VERSION = "12.3.1"
+RUFF_VERSION = "0.17.8"
+CHECKSTYLE_VERSION = "14.6.0"
 MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
 WEB = Path(__file__).resolve().parents[2] / "server/features/console/web"
+# The build of the server must not need the newer Python, and one suite uses Debian's yaml.
+RUN_BY_SYSTEM_PYTHON = ["tools/**", "server/**", "tests/kubernetes/**"]
 NPM_LOCK = threading.Lock()
 CHECKSTYLE_POM = f"""<project><modelVersion>4.0.0</modelVersion>
 <groupId>dev.datum</groupId><artifactId>lint</artifactId><version>1</version>
@@ -91,7 +93,7 @@ def shellcheck(root: Path, paths: list[str]) -> str:
 
 
 def clang_format(root: Path, paths: list[str]) -> str:
-    return complaint(run(root, "clang-format-19", "--dry-run", "--Werror", *paths))
+    return complaint(run(root, "clang-format-22", "--dry-run", "--Werror", *paths))
 
 
 def clang_tidy(root: Path, paths: list[str]) -> str:
@@ -101,7 +103,8 @@ def clang_tidy(root: Path, paths: list[str]) -> str:
 def ruff(root: Path, paths: list[str]) -> str:
     program = from_pypi("ruff", RUFF_VERSION) / "bin" / "ruff"
     # Without src=[], ruff takes a script's module `api` for the folder api/, and sorts it apart.
-    options = ["--no-cache", "--line-length=100", "--config=src=[]"]
+    options = ["--no-cache", "--line-length=100", "--config=src=[]", "--target-version=py315",
+               f"--config=per-file-target-version.py311={json.dumps(RUN_BY_SYSTEM_PYTHON)}"]
     return complaint(run(root, program, "check", *options, *paths))
 
 
@@ -128,7 +131,7 @@ def from_maven() -> Path:
         (home / "pom.xml").write_text(CHECKSTYLE_POM)
         # A repository of its own, because Maven does not lock the one that other tests use.
         subprocess.run(["mvn", "--quiet", "--batch-mode", "-Dmaven.repo.local=repository",
-                        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"],
+                        "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"],
                        cwd=home, check=True)
         (home / "complete").touch()
     return home / "target/dependency"

@@ -61,7 +61,7 @@ class NewFilesTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         (self.root / "base").mkdir()
-        (self.root / "go.mod").write_text("module planted\n\ngo 1.26\n")
+        (self.root / "go.mod").write_text("module planted\n\ngo 1.27\n")
         for name in (".clang-format", ".clang-tidy"):
             shutil.copy(Path(__file__).resolve().parents[2] / name, self.root)
         plant(self.root, "fresh")
@@ -146,7 +146,7 @@ class NewFilesTest(unittest.TestCase):
         for download in ("from_maven", "from_npm", "from_pypi"):
             self.enterContext(mock.patch.object(new_files, download, return_value=tools))
         missing = new_files.check(self.root, self.old)
-        for name in ("clang-format-19", "clang-tidy-22", "go", "gofmt", "java", "node", "ruff",
+        for name in ("clang-format-22", "clang-tidy-22", "go", "gofmt", "java", "node", "ruff",
                      "shellcheck"):
             (tools / "bin" / name).write_text("#!/bin/sh\nexit 3\n")
             (tools / "bin" / name).chmod(0o755)

@@ -12,7 +12,7 @@ import run_go_tests
 
 HEAD = 'package p\nimport "testing"\n'
 FILES = {
-    "go.mod": "module planted\ngo 1.26\n",
+    "go.mod": "module planted\ngo 1.27\n",
     "good_test.go": HEAD + 'func TestGood(t *testing.T) { t.Run("part", func(*testing.T) {}) }',
     "bad_test.go": HEAD + "func TestGoodNot(t *testing.T) { t.Fail() }",
     "empty_test.go": HEAD + "func testRenamed(t *testing.T) {}",

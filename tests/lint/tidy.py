@@ -17,21 +17,25 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 BUILD_TOOLS = Path(__file__).resolve().parents[2] / "tools/build"
 sys.path.append(str(BUILD_TOOLS))
 import units
 
-FLAGS = ["-xc++", "-std=c++20", "-I.", "-w"]
+PROGRAM = "clang-tidy-22"
+FLAGS = ["-xc++", "-std=c++23", "-I.", "-w"]
 BATCH_FILES_MAX = 24
 # A change to one of these may bring findings in any file.
 SETTINGS = {"tests/lint/old_files.txt", "tests/lint/tidy.py"}
 
 
-def program() -> str:
-    """22 skips the headers of libraries, and so needs less than half the time. Ubuntu lacks it."""
-    return "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy-19"
+@cache
+def gcc_directory() -> Path:
+    """By itself, clang would take the standard library of the system's older g++."""
+    said = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)
+    return Path(said.strip()).parent
 
 
 def generate_headers(root: Path, directory: str) -> None:
@@ -84,15 +88,16 @@ class Tidy:
     def mark_of(self, path: str) -> Path:
         """The file that exists if `path` has passed as it is now."""
         paths = self.inputs_of(path)
-        parts = [program(), *paths, *map(self.text_of, paths)]
+        parts = [PROGRAM, *paths, *map(self.text_of, paths)]
         return self.marks / hashlib.sha256("\0".join(parts).encode()).hexdigest()
 
     def findings(self, path: str) -> str:
         # Debian 12's dtl has an error in a function that nobody calls.
         late = ["-fdelayed-template-parsing"] if '#include "dtl/' in self.text_of(path) else []
-        done = subprocess.run([program(), "--quiet", "--config-file=.clang-tidy",
+        done = subprocess.run([PROGRAM, "--quiet", "--config-file=.clang-tidy",
                                f"--header-filter={self.header_filter}", path, "--", *FLAGS,
-                               *late, "-isystem", self.generated],
+                               *late, f"--gcc-install-dir={gcc_directory()}",
+                               "-isystem", self.generated],
                               cwd=self.root, capture_output=True, text=True, check=False)
         if done.returncode:
             return f"{done.stdout}{done.stderr}{path}: exit code {done.returncode}\n"
@@ -131,7 +136,7 @@ class Tidy:
                 for batch in units.group(sources, BATCH_FILES_MAX)]
 
 
-def check(root: Path, paths: list[str], cache: Path) -> str:
+def check(root: Path, paths: list[str], marks: Path) -> str:
     """Returns the findings as text."""
     headers = [path for path in paths if path.endswith(".h")]
     sources = [path for path in paths if path not in headers]
@@ -139,11 +144,11 @@ def check(root: Path, paths: list[str], cache: Path) -> str:
     text = "".join((root / path).read_text() for path in sources)
     sources += [path for path in headers if f'#include "{path}"' not in text]
     cores = len(os.sched_getaffinity(0))
-    cache.mkdir(parents=True, exist_ok=True)
+    marks.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as generated, ThreadPoolExecutor(cores) as pool:
         generate_headers(root, generated)
         header_filter = r"^(\./)?(" + "|".join(map(re.escape, paths)) + ")$"
-        tidy = Tidy(root, Path(generated), header_filter, cache)
+        tidy = Tidy(root, Path(generated), header_filter, marks)
         if checked := checked_by_ci(root):
             sources = [path for path in sources if not tidy.reads_only(path, checked)]
         return "".join(pool.map(tidy.check_batch, tidy.batches_of(sources)))

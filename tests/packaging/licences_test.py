@@ -26,6 +26,7 @@ class LicencesTest(unittest.TestCase):
                             Path("/usr/include/CLI/CLI.hpp"),
                             Path("/usr/include/boost/version.hpp"))
         self.assertRegex(listed, r"\nlibcli11-dev +cli11=\d")
+        self.assertRegex(listed, r"libgcc_s are those of GCC \d")
 
     def test_another_library_fails(self):
         # Each Debian has this library, which is under the GPL.

@@ -62,12 +62,14 @@ class TarTest(unittest.TestCase):
     def test_each_library_has_its_licence(self) -> None:
         top = places.temporary(self)
         run("tar", "-xzf", places.package("*.tar.gz"), "--strip-components=1", "-C", top)
-        names = [f"*/x86_64-linux-gnu/{path.name}" for path in (top / "lib/datum").iterdir()]
+        names = [f"*/x86_64-linux-gnu/{path.name}" for path in (top / "lib/datum").iterdir()
+                 if not path.name.startswith(("libstdc++", "libgcc_s"))]
         owners = {line.split(":")[0] for line in run("dpkg-query", "-S", *names).splitlines()}
         self.assertTrue({"libssl3", "libssl3t64"} & owners)
         licences = top / "share/licenses/datum"
         for package in owners | {"libjemalloc-dev", "nlohmann-json3-dev"}:
             self.assertIn(f"\n{package} ", (licences / "BUNDLED").read_text())
             self.assertRegex((licences / f"{package}.copyright").read_text(), "(?i)copyright")
+        self.assertIn("RUNTIME LIBRARY EXCEPTION", (licences / "libstdc++6.copyright").read_text())
         self.assertTrue(list(licences.glob("common-licenses/LGPL*")))
         self.assertIn("==== react ", (licences / "console.txt").read_text())

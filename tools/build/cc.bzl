@@ -21,10 +21,8 @@ _GCC_FLAGS = [
     "-Wno-subobject-linkage",
     # Otherwise Bazel would not learn that a file depends on the precompiled headers.
     "-fpch-deps",
-    # std::string turns these warnings off for itself, but g++ 12 does not precompile that pragma.
-    "-Wno-array-bounds",
-    "-Wno-stringop-overflow",
-    "-Wno-stringop-overread",
+    # Debian 12's dtl has an error in a function that nobody calls.
+    "-Wno-template-body",
 ]
 
 def _by_compiler(gcc, clang):
