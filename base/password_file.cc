@@ -22,8 +22,8 @@ absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
   ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(path, kFileBytesMax));
   const std::string text = PlainText(bytes);
   // A '?' from UTF-16 may stand for any character.
-  const bool is_inexact = !IsUtf8(bytes) && text.find('?') != std::string::npos;
-  if (is_inexact || !IsUtf8(text) || text.find('\0') != std::string::npos) {
+  const bool is_inexact = !IsUtf8(bytes) && text.contains('?');
+  if (is_inexact || !IsUtf8(text) || text.contains('\0')) {
     return refusal("is not text in UTF-8");
   }
   const std::vector<std::string> lines = absl::StrSplit(text, '\n', absl::SkipWhitespace());

@@ -29,7 +29,7 @@ const char* WhyNoKey(std::string_view line, bool wants_secret) {
   }
   // The digits of a key have no '1', so a second one ends the name of another type.
   if (line.starts_with("age-plugin-") ||
-      (line.starts_with("age1") && line.substr(4, 12).find('1') != std::string_view::npos)) {
+      (line.starts_with("age1") && line.substr(4, 12).contains('1'))) {
     return "only X25519 keys are supported, not those of plugins; make one with age-keygen";
   }
   if (line.starts_with("age1")) {

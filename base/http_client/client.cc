@@ -208,7 +208,7 @@ class Client::Line {
         call_.is_untrusted || code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
     // The details would quote the URL of the proxy, with its password.
     const bool has_details = call_.error[0] != '\0' && code != CURLE_COULDNT_RESOLVE_PROXY &&
-                             std::string_view(call_.error).find('@') == std::string_view::npos;
+                             !std::string_view(call_.error).contains('@');
     return {lasts ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
             has_details ? call_.error : curl_easy_strerror(code)};
   }

@@ -46,7 +46,7 @@ std::optional<path> LocalPathOf(const Schema::Wanted& wanted, const path& referr
   if (wanted.written.starts_with("file://."))
     return referrer.parent_path() /
            base::PercentDecoded(wanted.written.substr(wanted.written.find('.')));
-  if (!wanted.written.starts_with('/') && wanted.written.find(':') == std::string::npos)
+  if (!wanted.written.starts_with('/') && !wanted.written.contains(':'))
     return referrer.parent_path() / base::PercentDecoded(wanted.written);
   if (ResolveAddress(wanted.address, "/") != ResolveAddress(wanted.base, "/")) return std::nullopt;
   const path relative =

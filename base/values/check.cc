@@ -78,7 +78,7 @@ std::optional<Mistake> ReadSpringFile(const SpringFile& file, StepBudget* budget
 
 // "a, b" and "a | b" name both profiles. Any other expression is a case of its own.
 std::set<std::string> ProfilesOf(const SpringDocument& document) {
-  if (document.condition.find('(') != std::string::npos) return {document.condition};
+  if (document.condition.contains('(')) return {document.condition};
   std::set<std::string> profiles;
   for (const absl::string_view name : absl::StrSplit(document.condition, absl::ByAnyChar(",|")))
     profiles.emplace(absl::StripAsciiWhitespace(name));
@@ -152,7 +152,7 @@ std::optional<Mistake> CheckValue(std::string_view value, Language language, con
   if (!mistake.has_value()) mistake = ValidateTree(tree, schema->compiled(), &budget);
   // To YAML, a file in TOML or of variables is one string.
   if (mistake.has_value() && language == Language::kNone && !tree.documents.empty() &&
-      tree.documents[0].root->is_plain && value.find('=') != std::string_view::npos)
+      tree.documents[0].root->is_plain && value.contains('='))
     mistake->reason +=
         " (the key's name has no known ending, so the value was read as JSON or YAML)";
   return WithShortPath(mistake);

@@ -62,7 +62,7 @@ bool IsBasicKeyword(const Keyword& keyword, const TreeNode::Child& child,
     return child.name == "items" || !value.children.empty();
   if (keyword.shape != Keyword::kNames && keyword.shape != Keyword::kSchemaMap) return true;
   return std::ranges::all_of(value.children, [&](const TreeNode::Child& part) {
-    return is_plain(part.name) && part.node->text.find('\0') == std::string::npos;
+    return is_plain(part.name) && !part.node->text.contains('\0');
   });
 }
 

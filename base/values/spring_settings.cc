@@ -57,8 +57,7 @@ void ReadAsSnakeYaml(const TreeNode& node, SpringSetting* setting) {
     setting->text = node.integer.has_value() ? std::to_string(*node.integer)
                     : is_long                ? node.text
                                              : JavaText(node.number);
-  } else if (node.is_plain && node.text.find(':') != std::string::npos &&
-             is(TreeNode::kString, *kBase60)) {
+  } else if (node.is_plain && node.text.contains(':') && is(TreeNode::kString, *kBase60)) {
     int64_t sum = 0;
     for (const absl::string_view part : absl::StrSplit(node.text, ':'))
       sum = 60 * sum + std::stoi(std::string(part));

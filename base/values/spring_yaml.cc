@@ -36,7 +36,7 @@ class SpringTokens {
     constexpr auto kTags = std::to_array<std::string_view>(
         {"!", "!!str", "!!int", "!!float", "!!bool", "!!null", "!!binary", "!!timestamp", "!!map",
          "!!seq", "!!set", "!!omap", "!!pairs", "!!merge"});
-    if (type == YAML_TAG_TOKEN && std::ranges::count(kTags, written) == 0)
+    if (type == YAML_TAG_TOKEN && !std::ranges::contains(kTags, written))
       return At(written, "this tag. Put a text that begins with ! in quotes");
     return std::nullopt;
   }

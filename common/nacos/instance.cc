@@ -138,7 +138,7 @@ absl::StatusOr<Instance> Instance::Of(const Json& json) {
 std::string Instance::Address() const { return absl::StrCat(cluster, "#", ip, "#", port); }
 
 std::string Instance::UrlHost() const {
-  return ip.find(':') != std::string::npos && !ip.starts_with('[') ? "[" + ip + "]" : ip;
+  return ip.contains(':') && !ip.starts_with('[') ? "[" + ip + "]" : ip;
 }
 
 std::string Instance::Encode(const ServiceId& service) const {

@@ -55,8 +55,7 @@ bool Http2RequestRules::TakeRegularField(std::string_view name, std::string_view
     const auto [end, error] = std::from_chars(value.begin(), value.end(), missing_bytes_.emplace());
     return error == std::errc() && end == value.end();
   }
-  return Passes(nghttp2_check_header_name, name) &&
-         std::ranges::count(kConnectionFields, name) == 0;
+  return Passes(nghttp2_check_header_name, name) && !std::ranges::contains(kConnectionFields, name);
 }
 
 bool Http2RequestRules::AddField(std::string_view name, std::string_view value) {

@@ -167,7 +167,7 @@ std::vector<OwnedCertificate> PathOf(X509_STORE_CTX* verification) {
   while (path.size() < kPathLengthMax && !is_root() &&
          X509_STORE_CTX_get1_issuer(&above, verification, path.back().get()) == 1) {
     OwnedCertificate owned(above);
-    if (std::find(path.begin(), path.end(), owned) != path.end()) break;
+    if (std::ranges::contains(path, owned)) break;
     path.push_back(std::move(owned));
   }
   return path;

@@ -39,8 +39,7 @@ std::string WhyRevoked(const TlsSetup& setup, const ChainVerdict& chain, X509_ST
 
 std::string WhyNotAllowed(const TlsOptions& options, const Certificate& certificate) {
   const auto& names = options.allowed_common_names;
-  if (!names.empty() &&
-      std::find(names.begin(), names.end(), certificate.common_name()) == names.end()) {
+  if (!names.empty() && !std::ranges::contains(names, certificate.common_name())) {
     return "its common name is not allowed";
   }
   const auto& hosts = options.allowed_hostnames;

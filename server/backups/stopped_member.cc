@@ -37,7 +37,7 @@ using Machine = std::unique_ptr<store::KvMachine>;
 absl::Status CheckPaths(const std::string& data_dir, const BackupTarget& target) {
   base::PosixFileSystem files;
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(data_dir));
-  if (std::ranges::count(names, kUnfinishedRestore) > 0) {
+  if (std::ranges::contains(names, kUnfinishedRestore)) {
     return absl::FailedPreconditionError(
         absl::StrCat("data directory ", data_dir, " has a restore that was not finished"));
   }

@@ -116,7 +116,7 @@ std::string LikelyKey(const std::string& unknown) {
   if (word.empty()) return "";
   const std::vector<std::string>& keys = KeysByWord().at(word);
   std::string in_same_section = unknown.substr(0, word_at) + word;
-  if (std::ranges::count(keys, in_same_section) > 0) return in_same_section;
+  if (std::ranges::contains(keys, in_same_section)) return in_same_section;
   return absl::StrJoin(keys, " or ");
 }
 

@@ -53,7 +53,7 @@ absl::StatusOr<UrlsByName> ParseInitialCluster(const std::string& text, bool joi
     }
     // A second spelling stays, because it is a part of the member's id.
     std::vector<std::string>& urls = urls_by_name[name];
-    if (is_new || std::ranges::count(urls, url) == 0) urls.push_back(url);
+    if (is_new || !std::ranges::contains(urls, url)) urls.push_back(url);
   }
   return urls_by_name;
 }

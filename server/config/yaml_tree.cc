@@ -125,8 +125,8 @@ class Builder final : public YAML::EventHandler {
 
 // The parser's errors do not name the characters that look like spaces.
 const char* InvisibleCause(const std::string& text) {
-  if (text.find("\u00a0") != std::string::npos) return "; the file has a no-break space (U+00A0)";
-  if (text.find("\n\t") != std::string::npos) return "; YAML allows no tabs for indentation";
+  if (text.contains("\u00a0")) return "; the file has a no-break space (U+00A0)";
+  if (text.contains("\n\t")) return "; YAML allows no tabs for indentation";
   return "";
 }
 
@@ -148,7 +148,7 @@ absl::StatusOr<YamlFile> ParseYaml(const std::string& text) {
   }
   // YAML allows CR alone as a line end, but yaml-cpp does not. In UTF-16, which yaml-cpp decodes,
   // that byte can be a part of another character.
-  const bool is_utf16 = text.find('\0') != std::string::npos;
+  const bool is_utf16 = text.contains('\0');
   std::istringstream stream(is_utf16 ? text
                                      : absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}}));
   YAML::Parser parser(stream);

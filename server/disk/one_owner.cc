@@ -107,7 +107,7 @@ absl::Status CheckOneOwner(const std::string& data_dir) {
   }
   if (!notes.has_segments()) return absl::OkStatus();
   for (const auto& [name, generation] : GenerationsIn(data_dir)) {
-    if (std::ranges::count(notes.segments().generations(), generation) == 0 &&
+    if (!std::ranges::contains(notes.segments().generations(), generation) &&
         std::ranges::none_of(owners, std::bind_front(HasWritten, generation)))
       return RefuseUnlessTrusted(data_dir, name, known_in);
   }
@@ -119,7 +119,7 @@ void NoteSegments(const std::string& data_dir, const std::string& uuid,
   // Earlier numbers stay noted, because a segment that is missing now may be put back.
   auto* const noted = notes->mutable_segments()->mutable_generations();
   for (const auto& [name, generation] : GenerationsIn(data_dir)) {
-    if (!HasWritten(generation, uuid) && std::ranges::count(*noted, generation) == 0)
+    if (!HasWritten(generation, uuid) && !std::ranges::contains(*noted, generation))
       noted->Add(generation);
   }
 }

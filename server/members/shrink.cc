@@ -87,7 +87,7 @@ ObservedCluster Observe(const Config& config, const WantedMembers& wanted,
   cluster.has_our_token = is_ours(*best);
   cluster.has_leader = best->leader() != 0;
   cluster.will_be_restored =
-      !config.restore.id.empty() && std::ranges::count(best->restore_ids(), config.restore.id) == 0;
+      !config.restore.id.empty() && !std::ranges::contains(best->restore_ids(), config.restore.id);
   for (const datum::peer::KnownMember& member : best->members()) {
     cluster.members.push_back(
         {member.id(), member.name(), {member.peer_urls().begin(), member.peer_urls().end()}});

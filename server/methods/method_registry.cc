@@ -23,7 +23,7 @@ void CheckAuditedNames(const DeclaredMethod& method) {
       if (!method.audited_names.contains(field->name())) continue;
       missing.erase(field->name());
       const auto* const nested = field->message_type();
-      if (nested != nullptr && std::ranges::count(types, nested) == 0) types.push_back(nested);
+      if (nested != nullptr && !std::ranges::contains(types, nested)) types.push_back(nested);
     }
   }
   CHECK(missing.empty()) << method.path << " has no field " << *missing.begin();

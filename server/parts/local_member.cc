@@ -224,7 +224,7 @@ bool LocalMember::IsAbsent(uint64_t member) const {
   const Membership membership = state.membership();
   if (membership.Find(member) == nullptr) return membership.removed.contains(member);
   return !peers.ConnectedSince(member) ||
-         std::ranges::count(node.details().stepped_back, raft::NodeId(member)) > 0;
+         std::ranges::contains(node.details().stepped_back, raft::NodeId(member));
 }
 
 absl::StatusOr<PeerAddress> LocalMember::FindPeer(raft::NodeId peer) const {

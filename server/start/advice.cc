@@ -296,7 +296,7 @@ Way Adviser::Keeping(const Card& keeper, const std::string& loses) const {
   const std::string& name = keeper.place().name();
   const std::string condition = "To keep the data of " + name;
   if (!HasData(keeper)) return Restoring("To begin with an empty store", "empty", loses);
-  if (std::ranges::count(hosts_, keeper.process(), &Card::process) > 0)
+  if (std::ranges::contains(hosts_, keeper.process(), &Card::process))
     return Restoring(condition, "member:" + name, loses);
   const std::string file = absl::StrCat(keeper.data_dir(), ".db");
   Way way = Restoring(condition, file, loses);

@@ -133,7 +133,7 @@ class Agreement {
   Decision AwaitQuorum(const Card& untold) const {
     std::vector<Place> silent;
     for (const RosterMember& member : untold.roster().members()) {
-      if (!member.is_learner() && std::ranges::count(NamesOf(adviser_.hosts()), member.name()) == 0)
+      if (!member.is_learner() && !std::ranges::contains(NamesOf(adviser_.hosts()), member.name()))
         silent.push_back(PlaceOf(member));
     }
     return Waiting(
@@ -561,7 +561,7 @@ const IntroduceResponse* AnswerOf(const std::string& name, const std::vector<std
 }
 
 bool HasConsented(const Facts& facts, const std::string& restore_id) {
-  return std::ranges::count(facts.directory.notes.consent().restore_ids(), restore_id) > 0;
+  return std::ranges::contains(facts.directory.notes.consent().restore_ids(), restore_id);
 }
 
 bool IsRestartedLast(const Facts& facts) {

@@ -33,7 +33,7 @@ std::string OrderOf(const Facts& facts) {
 
 void AddUrls(const auto& urls, Place* place) {
   for (const std::string& url : urls) {
-    if (std::ranges::count(place->peer_urls(), url) == 0) place->add_peer_urls(url);
+    if (!std::ranges::contains(place->peer_urls(), url)) place->add_peer_urls(url);
   }
 }
 
@@ -58,7 +58,7 @@ std::vector<Place> FormerPlaces(const Notes& notes) {
   std::vector<Place> places;
   for (const Notes::LastUrl& last : notes.last_urls()) {
     const RosterMember* const member = FindMember(notes.roster(), last.member_id());
-    if (member != nullptr && std::ranges::count(member->peer_urls(), last.url()) == 0)
+    if (member != nullptr && !std::ranges::contains(member->peer_urls(), last.url()))
       places.push_back(PlaceOf(member->name(), {last.url()}));
   }
   return places;
@@ -264,8 +264,8 @@ UrlsByName ExpectedMembers(const Facts& facts) {
   UrlsByName expected;
   const auto add = [&](const std::string& name, const auto& urls) {
     for (const std::string& url : urls) {
-      if (std::ranges::count(facts.flags.initial_advertise_peer_urls, url) > 0) continue;
-      if (std::ranges::count(expected[name], url) == 0) expected[name].push_back(url);
+      if (std::ranges::contains(facts.flags.initial_advertise_peer_urls, url)) continue;
+      if (!std::ranges::contains(expected[name], url)) expected[name].push_back(url);
     }
   };
   // Without --auto-members, a running member ignores --initial-cluster, which may be years old. But

@@ -21,7 +21,7 @@ Cards CardsOf(const ClusterView& view, const Card* self = nullptr) {
   Cards cards;
   if (self != nullptr) cards.push_back(self);
   for (const IntroduceResponse* answer : view.answers) {
-    if (std::ranges::count(cards, answer->card().member_id(), &Card::member_id) == 0)
+    if (!std::ranges::contains(cards, answer->card().member_id(), &Card::member_id))
       cards.push_back(&answer->card());
   }
   return cards;
@@ -80,7 +80,7 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const ClusterView& o
   Cards moved = CardsOf(own, &adviser.self());
   std::erase_if(moved, [&](const Card* card) {
     return IsRegisteredIn(roster, *card) || card->stage() != Card::RUNS ||
-           std::ranges::count(adviser.hosts(), card->process(), &Card::process) == 0;
+           !std::ranges::contains(adviser.hosts(), card->process(), &Card::process);
   });
   if (moved.empty()) return std::nullopt;
   std::ranges::sort(moved, {}, [](const Card* card) { return card->place().name(); });
@@ -112,7 +112,7 @@ std::optional<Decision> AdviseMoved(const Adviser& adviser, const ClusterView& o
   if (std::ranges::all_of(adviser.hosts(), has_new_list)) return std::nullopt;
   std::vector<Place> silent;
   for (const RosterMember& member : roster.members()) {
-    if (std::ranges::count(adviser.silent(), member.name()) > 0) silent.push_back(PlaceOf(member));
+    if (std::ranges::contains(adviser.silent(), member.name())) silent.push_back(PlaceOf(member));
   }
   return Waiting(
       "member has no leader", Reason::MOVED, cause,
@@ -142,7 +142,7 @@ Decision WaitingForSilentRival(const Facts& facts) {
   const std::string& rival = facts.directory.notes.rival().name();
   Words voters = {rival};
   for (const Place& voter : facts.directory.notes.rival_voters()) {
-    const bool answers = std::ranges::count(NamesOf(adviser.hosts()), voter.name()) > 0;
+    const bool answers = std::ranges::contains(NamesOf(adviser.hosts()), voter.name());
     if (voter.name() != rival && !answers) voters.push_back(voter.name());
   }
   std::ranges::sort(voters);

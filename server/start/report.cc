@@ -61,7 +61,7 @@ absl::StatusOr<InspectResponse> ReportOf(const Facts& facts) {
       return absl::PermissionDeniedError(absl::StrCat(
           "datum: this member cannot check who you are; ask ", card.place().name(), " as root"));
     }
-    if (card.process() == 0 || std::ranges::count(cards, card.process(), &Card::process) == 0)
+    if (card.process() == 0 || !std::ranges::contains(cards, card.process(), &Card::process))
       cards.push_back(&card);
   }
   std::ranges::stable_sort(cards, {}, [](const Card* card) { return card->place().name(); });
@@ -71,7 +71,7 @@ absl::StatusOr<InspectResponse> ReportOf(const Facts& facts) {
     AddAdvice(*card, &report);
   }
   for (const auto& [name, address, answer] : AnswersIn(facts)) {
-    if (answer.ok() || std::ranges::count(report.members(), name, &Row::name) > 0) continue;
+    if (answer.ok() || std::ranges::contains(report.members(), name, &Row::name)) continue;
     Row* const row = report.add_members();
     row->set_name(name);
     row->set_peer_url(address);

@@ -68,7 +68,7 @@ std::optional<Decision> JoinRestored(const Facts& facts, const ClusterViews& vie
       }));
   for (const ClusterView& rival : views.rivals) {
     for (const IntroduceResponse* answer : rival.answers) {
-      if (std::ranges::count(answer->restore_ids(), id) == 0) continue;
+      if (!std::ranges::contains(answer->restore_ids(), id)) continue;
       if (!IsRegisteredHere(answer->card()) && !Lists(self, answer->card().place())) continue;
       const Ancestry& restored = answer->card().roster().ancestry();
       const bool is_meant = has_consented || own.id() == 0 || store::HasReplaced(restored, own) ||

@@ -44,7 +44,7 @@ bool IsOnlyVoter(const Roster& roster, uint64_t id) {
 }
 
 bool HasRemoved(const Roster& roster, uint64_t id) {
-  return std::ranges::count(roster.removed(), id) > 0;
+  return std::ranges::contains(roster.removed(), id);
 }
 
 Notes ValidNotes(Notes notes, const Identity& identity, uint64_t boots) {

@@ -14,7 +14,7 @@ namespace {
 
 template <typename Item, typename List>
 void AddOnce(Item item, List* list) {
-  if (std::ranges::count(*list, item) > 0) return;
+  if (std::ranges::contains(*list, item)) return;
   *list->Add() = std::move(item);
   if (list->size() > kAncestryItemsMax) list->erase(list->begin());
 }
@@ -54,15 +54,15 @@ void LearnFrom(const Ancestry& other, Ancestry* ancestry) {
 }
 
 bool HasRestore(const Ancestry& ancestry, const std::string& restore_id) {
-  return std::ranges::count(ancestry.restore_ids(), restore_id) > 0;
+  return std::ranges::contains(ancestry.restore_ids(), restore_id);
 }
 
 bool DescendsFrom(const Ancestry& later, const Ancestry& earlier) {
-  return earlier.id() != 0 && std::ranges::count(later.ancestors(), earlier.id()) > 0;
+  return earlier.id() != 0 && std::ranges::contains(later.ancestors(), earlier.id());
 }
 
 bool HasReplaced(const Ancestry& later, const Ancestry& earlier) {
-  return earlier.id() != 0 && std::ranges::count(later.replaced(), earlier.id()) > 0;
+  return earlier.id() != 0 && std::ranges::contains(later.replaced(), earlier.id());
 }
 
 std::string IncarnationText(const Ancestry& ancestry) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstring>
 #include <filesystem>
 
@@ -104,7 +105,7 @@ uint64_t SortedSpool::RankOf(std::string_view key) const {
   key.remove_prefix(std::min(key.size(), common_.size()));
   uint64_t rank = 0;
   key.copy(reinterpret_cast<char*>(&rank), sizeof rank);
-  return __builtin_bswap64(rank);
+  return std::byteswap(rank);
 }
 
 absl::Status SortedSpool::Add(const Item& item) {

@@ -79,7 +79,7 @@ CLI::Option* AddWhen(CLI::App* app, const std::string& names, std::optional<Mome
   const auto parse = [names, when](const std::string& text) {
     *when = OrThrow(names, common::ParseLocalMoment(text));
   };
-  if (app->get_footer().find(kWhenNote) == std::string::npos) AddNote(app, kWhenNote);
+  if (!app->get_footer().contains(kWhenNote)) AddNote(app, kWhenNote);
   return app->add_option_function<std::string>(names, parse, help)->type_name("WHEN");
 }
 

@@ -205,7 +205,7 @@ absl::StatusOr<PairedLine> PairFlagsWithValues(const CLI::App& app,
       value = paired.words.emplace_back(*++word);
       // A misspelled flag is no message either. But a password may look like one.
       const bool looks_like_flag = name == "--message" && value.size() > 2 &&
-                                   value.starts_with("--") && value.find(' ') == std::string::npos;
+                                   value.starts_with("--") && !value.contains(' ');
       if (looks_like_flag && value.find_first_not_of('-') != value.npos) paired.odd_message = value;
       if ((looks_like_flag &&
            !base::MostSimilar(value.substr(0, value.find('=')), LongFlagsOf(command)).empty()) ||

@@ -59,7 +59,7 @@ void WarnOfPatterns(const std::string& folder, const std::vector<std::string>& p
     const std::vector<std::string> parts =
         absl::StrSplit(path.substr(path.starts_with(start) ? start.size() : 0), ',');
     const Patterns meant(parts);
-    const bool is_odd = path.starts_with(start) || path.find(',') != std::string::npos;
+    const bool is_odd = path.starts_with(start) || path.contains(',');
     const auto is_meant = [&](const auto& file) { return meant.Match(file.first); };
     if (pattern.empty() || (is_odd && std::ranges::any_of(files, is_meant))) {
       plan->Warn("--exclude " + GoQuoted(pattern) +

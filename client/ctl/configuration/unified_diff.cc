@@ -106,9 +106,7 @@ std::string PathOf(char side, std::string_view name, bool exists) {
   return is_plain ? path : GoQuoted(path);
 }
 
-bool IsText(std::string_view value) {
-  return value.find('\0') == std::string_view::npos && base::IsUtf8(value);
-}
+bool IsText(std::string_view value) { return !value.contains('\0') && base::IsUtf8(value); }
 
 }  // namespace
 

@@ -215,7 +215,7 @@ std::string FolderPrefix(std::string prefix) {
 }
 
 std::string_view WhyNoFileName(std::string_view name) {
-  if (name.find('\0') != std::string_view::npos) return "its name has a zero byte";
+  if (name.contains('\0')) return "its name has a zero byte";
   if (name.size() > kNameBytesMax) return "its name has more than 3072 bytes";
   for (const absl::string_view part :
        absl::StrSplit(absl::string_view(name.data(), name.size()), '/')) {

@@ -46,7 +46,7 @@ absl::Status Patterns::AddFile(const std::string& folder, std::string_view conte
   if (content.size() > kPatternFileBytesMax) {
     return absl::InvalidArgumentError("it has more than 64 KiB");
   }
-  if (content.find('\0') != std::string_view::npos) {
+  if (content.contains('\0')) {
     return absl::InvalidArgumentError("it has zero bytes, as UTF-16 does. Save it as UTF-8");
   }
   if (content.starts_with("\xef\xbb\xbf")) content.remove_prefix(3);
@@ -66,7 +66,7 @@ void Patterns::Add(const std::string& folder, std::string line) {
   // In git, "./a" fits nothing. Here that would upload what its writer meant to keep.
   if (line.starts_with("./")) line.erase(0, 1);
   if (line.empty()) return;
-  if (line.find('/') == std::string::npos) line.insert(0, "**/");
+  if (!line.contains('/')) line.insert(0, "**/");
   pattern.parts = absl::StrSplit(line, '/', absl::SkipEmpty());
   patterns_.push_back(std::move(pattern));
 }

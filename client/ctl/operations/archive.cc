@@ -229,7 +229,7 @@ Exit RestoreMoment(const Arguments& arguments, const ArchiveArguments& moment,
   save.Finish();
   RETURN_IF_ERROR(recovered.status());
   ReportMoment(arguments, *recovered, restored);
-  if (target->time_ms.has_value() && wanted.initial_cluster.find(',') != std::string::npos) {
+  if (target->time_ms.has_value() && wanted.initial_cluster.contains(',')) {
     std::cout << "Restore the other members with --to=" << archive::TimeText(*target->time_ms)
               << "\n";
   }

@@ -56,7 +56,7 @@ void PrintCopiesAsJson(const std::vector<server::Copy>& copies,
                      {"term", copy.term},
                      {"index", copy.index},
                      {"time", LastWriteOf(copy)},
-                     {"newest", std::ranges::count(newest, &copy) > 0},
+                     {"newest", std::ranges::contains(newest, &copy)},
                      {"error", RemarkOn(copy)}});
   }
   std::cout << nlohmann::json{{"copies", shown}}.dump(-1, ' ', false,
@@ -218,7 +218,7 @@ Exit InspectMembers(Command* command) {
         "name its data directory");
   }
   const auto best = std::ranges::max_element(reports, {}, CountAnswers);
-  const bool serves = std::ranges::count(best->members(), "serves", &Member::state) > 0;
+  const bool serves = std::ranges::contains(best->members(), "serves", &Member::state);
   if (command->arguments.format == OutputFormat::kJson) {
     std::cout << GoJson(*best) << "\n";
     return kDone;

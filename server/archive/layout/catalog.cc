@@ -42,7 +42,7 @@ std::string RestoreName(const std::string& restore_id) {
 }
 
 bool Catalog::HasBackupOfRun(const Link& link) const {
-  return std::ranges::count(backups_, link.run_id(), &Manifest::run_id) > 0;
+  return std::ranges::contains(backups_, link.run_id(), &Manifest::run_id);
 }
 
 int64_t Catalog::HighestRevision(const Link& head) const {

@@ -132,7 +132,7 @@ bool MayLoad(const Manifest& backup, const Link& last, const Link& head) {
 }
 
 bool WasRefused(const Link& link, uint64_t asker) {
-  return std::ranges::count(link.refused(), asker) > 0;
+  return std::ranges::contains(link.refused(), asker);
 }
 
 void BeginRun(const Point& start, Link* link) {

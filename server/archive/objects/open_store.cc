@@ -30,7 +30,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const StoreOptions& optio
   }
   const std::filesystem::path path =
       http_client::DecodePercent(url.substr(kFile.size())).value_or("");
-  if (!path.is_absolute() || !path.has_relative_path() || url.find('?') != std::string::npos) {
+  if (!path.is_absolute() || !path.has_relative_path() || url.contains('?')) {
     return absl::InvalidArgumentError(
         "expected file:///PATH, with three slashes and no parameters");
   }

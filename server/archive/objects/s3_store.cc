@@ -43,7 +43,7 @@ class S3Store final : public ObjectStore {
   absl::Status Read(const std::string& name, uint64_t bytes_max,
                     const base::BytesSink& sink) override {
     // A backup file that an operator has copied into the bucket may have any plain name.
-    if (name.find('/') != std::string::npos || name.empty() || name.starts_with('.'))
+    if (name.contains('/') || name.empty() || name.starts_with('.'))
       RETURN_IF_ERROR(CheckObjectName(name));
     uint64_t done = 0;
     absl::Status taken;

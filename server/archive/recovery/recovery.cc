@@ -37,7 +37,7 @@ std::vector<Manifest> BackupsFor(const RecoveryOptions& options, const TimeCut& 
   const Target& target = options.target;
   std::vector<Manifest> found;
   for (size_t i = all.size(); i-- > 0;) {
-    if (target.timeline == 0 && std::ranges::count(head.abandoned(), all[i].timeline()) > 0)
+    if (target.timeline == 0 && std::ranges::contains(head.abandoned(), all[i].timeline()))
       continue;
     if (Precedes(all[i], target) && cut.MayBeginWith(all[i], options.store) &&
         (found.empty() || all[i].timeline_id() == found[0].timeline_id()))

@@ -51,7 +51,7 @@ absl::StatusOr<Lineage> LineageToJoin(const RecoveryOptions& recovery,
   RETURN_IF_ERROR(chain.Refresh());
   const datum::archive::Owner& owner = chain.head().owner();
   const bool is_awaited = std::ranges::any_of(import.members, [&](const store::Member& member) {
-    return member.name() == name && std::ranges::count(owner.awaited(), member.id()) > 0;
+    return member.name() == name && std::ranges::contains(owner.awaited(), member.id());
   });
   Lineage fresh;
   fresh.set_request(RequestHash(recovery.target, import));

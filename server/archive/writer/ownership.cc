@@ -56,7 +56,7 @@ absl::StatusOr<Move> DecideAlone(const Link& head, const Facts& facts) {
 }  // namespace
 
 bool HasConsentOf(const Owner& owner, const Facts& facts) {
-  return std::ranges::count(facts.ancestry.replaced(), owner.history()) > 0;
+  return std::ranges::contains(facts.ancestry.replaced(), owner.history());
 }
 
 // A copied disk has the owner's member list and incarnation too, so neither proves a restore.
@@ -66,9 +66,9 @@ bool Replaces(const Facts& facts, const Owner& owner) {
   // Release 0.3 notes no addresses, but a cluster id is a hash of them.
   if (owner.voters().empty())
     return cluster.cluster_id() == owner.cluster_id() &&
-           std::ranges::count(cluster.voters(), 0U) == 0;
+           !std::ranges::contains(cluster.voters(), 0U);
   const auto taken = std::ranges::count_if(owner.voters(), [&](uint64_t address) {
-    return address != 0 && std::ranges::count(cluster.voters(), address) > 0;
+    return address != 0 && std::ranges::contains(cluster.voters(), address);
   });
   if (2 * taken > owner.voters_size()) return true;
   const bool has_only_defaults =
@@ -119,7 +119,7 @@ absl::Status CheckOwnership(const Link& head, const Facts& facts) {
           "`datumctl archive claim`");
     case Relation::kUnrelated: {
       const bool descends =
-          std::ranges::count(head.owner().ancestors(), facts.cluster.history()) > 0;
+          std::ranges::contains(head.owner().ancestors(), facts.cluster.history());
       return Refusal("the archive belongs to another cluster (", owner,
                      descends ? ") that was made from this one" : ") with other data directories",
                      ". If the archive has the right data, restore it, or promote a standby. If "

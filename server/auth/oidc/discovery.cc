@@ -41,8 +41,7 @@ absl::StatusOr<Discovery> ParseDiscovery(std::string_view text, const std::strin
     return absl::InvalidArgumentError("jwks_uri must begin with https://");
   found.scopes = TextsIn(FieldOf(document, "scopes_supported"));
   const auto methods = TextsIn(FieldOf(document, "token_endpoint_auth_methods_supported"));
-  found.takes_basic_auth =
-      methods.empty() || std::ranges::count(methods, "client_secret_basic") > 0;
+  found.takes_basic_auth = methods.empty() || std::ranges::contains(methods, "client_secret_basic");
   return found;
 }
 

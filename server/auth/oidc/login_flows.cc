@@ -43,7 +43,7 @@ void AddChallenge(const std::string& verifier, Query* form) {
 
 // Discovery lists the scopes of the provider, and not those that this client may ask for.
 bool MayGuess(const char* scope, const IssuerSettings& issuer, const Discovery& discovery) {
-  return issuer.scopes.empty() && std::ranges::count(discovery.scopes, scope) > 0;
+  return issuer.scopes.empty() && std::ranges::contains(discovery.scopes, scope);
 }
 
 std::string ScopeOf(const IssuerSettings& issuer, const Discovery& discovery, bool with_groups,

@@ -93,7 +93,7 @@ rpc::OwnedKey PublicKeyOf(const Json& key, const std::string& kind) {
 
 bool IsForSignatures(const Json& key) {
   if (key.contains("use") && TextOf(key, "use") != "sig") return false;
-  return !key.contains("key_ops") || std::ranges::count(TextsIn(key["key_ops"]), "verify") > 0;
+  return !key.contains("key_ops") || std::ranges::contains(TextsIn(key["key_ops"]), "verify");
 }
 
 }  // namespace

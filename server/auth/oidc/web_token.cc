@@ -46,7 +46,7 @@ const Json& ClaimAt(const Json& claims, const std::string& path) {
 // Providers differ in whether they put true and numbers into quotes.
 bool HasValue(const Json& claim, const std::string& wanted) {
   if (claim.is_boolean() || claim.is_number_integer()) return claim.dump() == wanted;
-  return std::ranges::count(TextsIn(claim), wanted) > 0;
+  return std::ranges::contains(TextsIn(claim), wanted);
 }
 
 absl::StatusOr<std::string> UserOf(const Json& claims, const IssuerSettings& issuer) {
@@ -100,7 +100,7 @@ bool IsOwnAccountOf(const std::string& party, const Json& claims) {
 // Connect Core, section 3.1.3.7).
 absl::Status CheckParty(const Json& claims, const IssuerSettings& issuer) {
   const auto has = [](const auto& all, const std::string& one) {
-    return std::ranges::count(all, one) > 0;
+    return std::ranges::contains(all, one);
   };
   const std::string party = PartyOf(claims);
   if (has(issuer.login_clients, party) || has(issuer.parties, party)) return absl::OkStatus();

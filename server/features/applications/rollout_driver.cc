@@ -34,7 +34,7 @@ bool IsLabel(const std::string& stage) {
 
 // A name without a host would not lead to the instance's log.
 std::string NameOf(const Canary& seat) {
-  const bool has_host = seat.name().find('@') != std::string::npos || seat.client().empty();
+  const bool has_host = seat.name().contains('@') || seat.client().empty();
   return has_host ? seat.name() : seat.name() + " at " + seat.client();
 }
 
@@ -249,7 +249,7 @@ RolloutDriver::Wait RolloutDriver::Choose(Round* round) const {
   const store::Stage stage = store::Stage::Of(text);
   const bool is_label = stage.kind == store::Stage::kLabel;
   const auto is_outside = [&](const Application* one) {
-    return is_label && std::ranges::count(one->report().labels(), text) == 0;
+    return is_label && !std::ranges::contains(one->report().labels(), text);
   };
   const std::string who = is_label ? "no application with the label " + text : "no application";
   Wait lack = {"applications",
@@ -335,7 +335,7 @@ void RolloutDriver::Grow(Round* round) const {
   auto ordered = audience_.Order(round->free, round->connected);
   const auto cover = audience_.Cover(ordered, round->connected, round->record.untried());
   std::ranges::stable_partition(ordered,
-                                [&](auto* one) { return std::ranges::count(cover, one) > 0; });
+                                [&](auto* one) { return std::ranges::contains(cover, one); });
   for (const Application* one : FirstWithTheirProcesses(ordered, cover.size(), round->connected)) {
     Canary& added = *round->step.mutable_reseat()->add_all() =
         SeatOf(*one, round->strategy(), round->rollout().stage());

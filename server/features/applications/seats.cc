@@ -18,7 +18,7 @@ using datum::applications::ReportRequest;
 using datum::policy::Canary;
 
 uint32_t KindOf(const ReportRequest& report, const std::string& stage) {
-  const bool has_label = std::ranges::count(report.labels(), stage) > 0;
+  const bool has_label = std::ranges::contains(report.labels(), stage);
   return base::Crc32c(absl::StrCat(std::string(ProgramOf(report.name())), "\n",
                                    absl::StrJoin(report.prefixes(), "\n"), has_label ? stage : ""));
 }

@@ -49,7 +49,7 @@ std::string NeededKeys::Join(const std::vector<server::Survey::Reply>& replies) 
       const auto build = parts_.peers->BuildOf(reply.member.id);
       return build && build->newest_format >= store::kFormatOfWiderRegistry;
     }
-    return std::ranges::count(all.connected_members(), reply.member.id) == 0;
+    return !std::ranges::contains(all.connected_members(), reply.member.id);
   };
   for (const server::Survey::Reply& reply : replies) {
     if (!reply.answer.ok() && !has_no_clients(reply)) all.set_is_partial(true);

@@ -208,7 +208,7 @@ absl::StatusOr<std::unique_ptr<const ValueValidator>> ValueValidator::ForNew(con
   if (policy.prefix().size() > kPrefixBytesMax) {
     return InvalidPolicy("its prefix has more than ", kPrefixBytesMax, " bytes");
   }
-  if (policy.prefix().find('*') != std::string::npos) {
+  if (policy.prefix().contains('*')) {
     return InvalidPolicy(
         "a prefix is no pattern. End it before the *, and give the rest as the match");
   }

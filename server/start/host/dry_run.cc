@@ -118,7 +118,7 @@ bool CopyTree(const fs::path& from, const fs::path& to) {
 bool CopyDirectory(const std::string& from, const std::string& to) {
   const std::vector<std::string> own = OwnData(from);
   return std::ranges::all_of(NamesIn(from), [&](const std::string& name) {
-    const bool is_read = std::ranges::count(own, name) > 0 || name.starts_with("format-") ||
+    const bool is_read = std::ranges::contains(own, name) || name.starts_with("format-") ||
                          name.starts_with("trust-") || name == "member" || name == kMemberMark ||
                          name == "next" || name == "standby";
     return !is_read || CopyTree(fs::path(from) / name, fs::path(to) / name);

@@ -46,13 +46,13 @@ Answers PeerProber::Look(const Facts& facts, bool for_leader,
       std::erase_if(callers_, [&](const auto& one) { return one.second.until < clock_->Now(); });
     for (const auto& [url, caller] : callers_) {
       if (!caller.name.empty() ||
-          std::ranges::count(facts.flags.initial_advertise_peer_urls, url) == 0)
+          !std::ranges::contains(facts.flags.initial_advertise_peer_urls, url))
         asked_[caller.name.empty() ? facts.flags.name : caller.name].push_back(url);
     }
   }
   for (auto& [name, urls] : asked_)
     std::erase_if(urls,
-                  [&](const std::string& url) { return std::ranges::count(connected, url) > 0; });
+                  [&](const std::string& url) { return std::ranges::contains(connected, url); });
   others_.List(asked_);
 
   const Card self = CardOf(facts);

@@ -305,7 +305,7 @@ absl::StatusOr<RestoreSource> FindRestoreSource(const Config& config,
                                                 const std::string& work) {
   const std::string& from = config.restore.from;
   ASSIGN_OR_RETURN(const archive::Target target, RestoreTarget(config.restore.to));
-  const bool is_url = from.find("://") != std::string::npos;
+  const bool is_url = from.contains("://");
   const std::string path = from.substr(0, from.find('?'));
   if (from == "backups") return NewestBackup(config, work, traces, target);
   if (from == "archive") return ArchiveSource(config, config.archive.url, target);

@@ -19,10 +19,6 @@ namespace {
 using datum::takeover::Vote;
 using Kind = ElectionStep::Kind;
 
-bool Has(const google::protobuf::RepeatedField<uint64_t>& ids, uint64_t id) {
-  return std::ranges::find(ids, id) != ids.end();
-}
-
 bool IsSame(const Vote& a, const Vote& b) {
   return a.candidate() == b.candidate() && a.attempt() == b.attempt();
 }
@@ -50,7 +46,7 @@ class Election {
     present_[own_.member_id()] = &own_;
     for (const Standing& other : view_.others) {
       if (other.cluster_id() != own_.cluster_id()) continue;
-      if (Has(other.removed(), own_.member_id())) {
+      if (std::ranges::contains(other.removed(), own_.member_id())) {
         return {Kind::kRefuse, "member " + base::Hex(own_.member_id()) +
                                    " has been permanently removed from the cluster"};
       }
@@ -83,13 +79,13 @@ class Election {
     for (const auto& [id, member] : present_) {
       if (!member->serves()) continue;
       if (member->first_state() == store::kEmptyFirstState ||
-          Has(member->bound(), own_.member_id())) {
+          std::ranges::contains(member->bound(), own_.member_id())) {
         return WaitFor(id,
                        "serves other data in this cluster. To restore a backup, stop all members, "
                        "move each member/ aside, and put the restored one there. To join with that "
                        "data, move member/ away");
       }
-      if (Has(member->unbound(), own_.member_id())) step = {Kind::kFollow};
+      if (std::ranges::contains(member->unbound(), own_.member_id())) step = {Kind::kFollow};
       if (!step.has_value()) step = WaitFor(id, "runs Datum, and does not know this member yet");
     }
     return step;

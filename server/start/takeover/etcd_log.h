@@ -25,7 +25,6 @@ namespace server {
 struct EtcdPosition {
   uint64_t term = 0;
   uint64_t index = 0;
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the comparison with 0 for a pointer
   friend auto operator<=>(const EtcdPosition&, const EtcdPosition&) = default;
 };
 

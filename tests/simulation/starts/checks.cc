@@ -35,7 +35,7 @@ void CheckUnlisted(World* world, const Machine& machine, const Log& restored) {
 void EndHistory(World* world, const std::vector<Machine*>& parties, const Log& log) {
   const size_t outside = std::ranges::count_if(log->membership->members, [&](const auto& one) {
     return !one.second.is_learner &&
-           std::ranges::count(parties, world->At(one.second.peer_urls[0])) == 0;
+           !std::ranges::contains(parties, world->At(one.second.peer_urls[0]));
   });
   log->history->is_ended |= outside <= VotersOf(log) / 2;
 }

@@ -17,7 +17,7 @@ namespace store {
 inline std::vector<std::string> FilesNamed(const std::string& directory, const std::string& part) {
   std::vector<std::string> paths;
   for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-    if (entry.path().filename().string().find(part) == std::string::npos) continue;
+    if (!entry.path().filename().string().contains(part)) continue;
     paths.push_back(entry.path());
   }
   std::sort(paths.begin(), paths.end());

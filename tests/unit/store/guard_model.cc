@@ -176,7 +176,7 @@ bool GuardModel::MayUse(const std::string& key, const std::string& range_end) co
   const auto& roles = sender_.outside_roles();
   const bool is_local = std::ranges::count(users_, sender_.username()) == 1;
   if (is_local != roles.empty()) return false;
-  const auto has = [&](const char* role) { return std::ranges::count(roles, role) > 0; };
+  const auto has = [&](const char* role) { return std::ranges::contains(roles, role); };
   if (trusted_.contains(sender_.username()) || has("g") || has("root")) return true;
   return key < "g" && range_end != kZero && range_end <= "g";
 }

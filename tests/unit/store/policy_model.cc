@@ -25,7 +25,7 @@ bool IsCoveredBy(const Policy& policy, const std::string& key) {
 }
 
 bool IsAdministrator(const PolicyModel::Sender& sender) {
-  return sender.username() == "root" || std::ranges::count(sender.outside_roles(), "root") > 0;
+  return sender.username() == "root" || std::ranges::contains(sender.outside_roles(), "root");
 }
 
 bool IsSurelyOne(const PolicyModel::Sender& a, const PolicyModel::Sender& b) {
@@ -211,7 +211,7 @@ bool PolicyModel::HasApprovals(const Proposed& proposed,
 
 bool PolicyModel::LacksRole(const Sender& sender, const etcdserverpb::TxnRequest& plan,
                             bool approves) const {
-  if (std::ranges::count(sender.outside_roles(), "unknown") > 0) return false;
+  if (std::ranges::contains(sender.outside_roles(), "unknown")) return false;
   for (const auto& [name, policy] : policies_) {
     if ((approves ? policy.approver_roles() : policy.proposer_roles()).empty()) continue;
     for (const etcdserverpb::Compare& each : plan.compare()) {

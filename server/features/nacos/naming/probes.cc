@@ -135,7 +135,7 @@ class Attempt {
       std::remove_copy(buffer.begin(), buffer.begin() + size, std::back_inserter(head_), '\r');
       ReadStatus();
     }
-    if (MayFollow() && head_.find(kEndOfHead) != std::string::npos) return Follow();
+    if (MayFollow() && head_.contains(kEndOfHead)) return Follow();
     return (received_ += size) < kAnswerBytesMax;
   }
 

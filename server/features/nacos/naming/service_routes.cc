@@ -144,7 +144,7 @@ absl::StatusOr<HttpAnswer> GetService(Naming* naming, const HttpRequest& request
       .Raw("protectThreshold", JsonNumber(settings.protect_threshold));
   json.Raw("metadata", EncodeMetadata(settings.metadata))
       .Raw("selector", R"({"type":"none","contextType":"NONE"})");
-  if (request.path().find("/catalog/") != std::string::npos) {
+  if (request.path().contains("/catalog/")) {
     const std::string inner = json.Finish();
     json.Raw("service", inner);
   }

@@ -16,7 +16,7 @@
 
 namespace server::archive {
 
-MATCHER_P(Says, text, "") { return !arg.ok() && arg.ToString().find(text) != std::string::npos; }
+MATCHER_P(Says, text, "") { return !arg.ok() && arg.ToString().contains(text); }
 
 class Archived : public testing::Test {
  protected:

@@ -27,7 +27,7 @@ void CollectFields(const google::protobuf::Descriptor& type, std::set<std::strin
   for (int i = 0; i < type.field_count(); ++i) {
     const auto* field = type.field(i);
     const bool is_new =
-        std::ranges::count(NewFields(), field->full_name(), &NewField::full_name) > 0;
+        std::ranges::contains(NewFields(), field->full_name(), &NewField::full_name);
     if (names->insert(field->full_name()).second && field->message_type() != nullptr && !is_new) {
       CollectFields(*field->message_type(), names);
     }

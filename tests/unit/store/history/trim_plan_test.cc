@@ -268,7 +268,7 @@ class TrimTest : public testing::TestWithParam<int> {
     for (const auto& [lacking, revision] : expected) {
       ASSERT_LT(response.revision(), floor);
       ASSERT_TRUE(response.lacks_deleted_keys() ||
-                  std::ranges::count(response.unknown_keys(), lacking) > 0);
+                  std::ranges::contains(response.unknown_keys(), lacking));
     }
   }
 

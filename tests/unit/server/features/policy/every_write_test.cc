@@ -126,9 +126,7 @@ TEST(EveryWriteTest, EachRegisteredMethodIsTriedOrWritesNoKey) {
   const PolicyMember member;
   ASSERT_EQ(member.registry.methods().size(), ListMethods().size());
   for (const auto& method : member.registry.methods()) {
-    const auto names = [&](const std::string& part) {
-      return method.first.find(part) != std::string::npos;
-    };
+    const auto names = [&](const std::string& part) { return method.first.contains(part); };
     EXPECT_TRUE(std::ranges::any_of(known, names))
         << "if " << method.first << " writes keys, add it to Attempts";
   }

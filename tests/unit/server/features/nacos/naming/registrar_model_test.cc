@@ -34,7 +34,7 @@ constexpr seconds kTimeToSettle{190};
 enum Fault { kLimits, kFullStore, kRequestLimit, kElections, kReconnects, kOperator, kFaults };
 
 std::string PrefixOf(uint64_t service) { return absl::StrCat("/nacos/service/n/g/", service, "/"); }
-bool IsShared(const std::string& key) { return key.find("#shared") != std::string::npos; }
+bool IsShared(const std::string& key) { return key.contains("#shared"); }
 
 // What one client knows of one service.
 struct Wishes {
@@ -111,7 +111,7 @@ class Scenario {
       absl::StrAppend(&all, "\n    ", key, " ", one.value, " on ", one.lease);
     return all;
   }
-  bool Meets(Fault fault) const { return std::ranges::count(faults_, fault) > 0; }
+  bool Meets(Fault fault) const { return std::ranges::contains(faults_, fault); }
   int64_t NumberOf(const Provider* provider) const { return provider - providers_.data(); }
 
   // As the real clients do, it asks for all its instances on each connection.
