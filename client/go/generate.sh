@@ -8,8 +8,8 @@ cd "$(dirname "$(readlink -f "$0")")/../.."
 
 plugins=$(mktemp -d)
 trap 'rm -rf "$plugins"' EXIT
-GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.11
-GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.0
+GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
+GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
 
 PATH=$plugins:$PATH protoc -I. \
   --go_out=client/go --go_opt=module=datum.dev/client/go \

@@ -11,11 +11,12 @@
   <version>0.4.0</version>
 
   <properties>
+    <!-- Applications on Java 17 use earlier releases, and must be able to upgrade. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- That of jetcd 0.8.5: all parts of gRPC in one program must have the same version. -->
     <grpc.version>1.70.0</grpc.version>
-    <jackson.version>2.21.9</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <jagged.version>1.0.0</jagged.version>
     <protobuf.version>3.25.5</protobuf.version>
     <!-- The folder that holds proto/; imports are written from there. -->
@@ -87,7 +88,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <!-- A root with our protos alone: the plugin below would search the whole checkout. -->
@@ -155,12 +156,12 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
         <!-- The configuration library gets a gRPC of its own, so it works beside any other. -->
         <artifactId>maven-shade-plugin</artifactId>
-        <version>3.6.0</version>
+        <version>3.6.2</version>
         <executions>
           <execution>
             <phase>package</phase>
@@ -229,7 +230,7 @@
       <plugin>
         <!-- The stubs, and the two classes that take the application's credentials, stay as they are. -->
         <artifactId>maven-antrun-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <phase>package</phase>
@@ -250,13 +251,13 @@
       <plugin>
         <!-- The jar of the last build has been replaced, and must not be relocated twice. -->
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.4.2</version>
+        <version>3.5.1</version>
         <configuration><forceCreation>true</forceCreation></configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
-        <version>3.1.2</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <!-- The same jar, without the dependencies of the stubs. -->
@@ -293,7 +294,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.5.0</version>
+        <version>3.8.1</version>
         <configuration>
           <mainClass>dev.datum.client.example.Example</mainClass>
         </configuration>
@@ -309,18 +310,18 @@
         <plugins>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
+            <version>3.12.0</version>
             <configuration><doclint>none</doclint><quiet>true</quiet></configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <artifactId>maven-deploy-plugin</artifactId>
-            <version>3.1.2</version>
+            <version>3.2.0</version>
             <executions>
               <execution>
                 <phase>deploy</phase>

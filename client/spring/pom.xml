@@ -8,12 +8,13 @@
   <version>0.4.0</version>
 
   <properties>
+    <!-- Applications on Java 17 use earlier releases, and must be able to upgrade. -->
     <maven.compiler.release>17</maven.compiler.release>
     <!-- Spring binds a record by the names of its parameters. -->
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <boot3.version>3.5.16</boot3.version>
-    <boot4.version>4.2.0</boot4.version>
+    <boot4.version>4.2.1</boot4.version>
   </properties>
 
   <dependencies>
@@ -53,7 +54,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <id>earlier-versions</id>
@@ -73,11 +74,11 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-install-plugin</artifactId>
-        <version>3.1.2</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <!-- Applications that name the version 0.3.0 get this jar. -->
@@ -102,18 +103,18 @@
         <plugins>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
+            <version>3.12.0</version>
             <configuration><doclint>none</doclint><quiet>true</quiet></configuration>
             <executions><execution><goals><goal>jar</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <artifactId>maven-deploy-plugin</artifactId>
-            <version>3.1.2</version>
+            <version>3.2.0</version>
           </plugin>
         </plugins>
       </build>

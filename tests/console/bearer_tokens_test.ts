@@ -5,11 +5,10 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { constants, generateKeyPairSync, sign } from "node:crypto";
-import { once } from "node:events";
+import { on, once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { get } from "node:http";
 import { createServer } from "node:https";
-import { type AddressInfo, type Socket } from "node:net";
+import { type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
@@ -228,23 +227,17 @@ void test("a lock needs a valid token at its turn, and keeps the place", async (
 });
 
 void test("a WebSocket takes a token, and ends with it", { timeout: PATIENCE_MS }, async () => {
-  const headers = {
-    connection: "Upgrade",
-    upgrade: "websocket",
-    "sec-websocket-version": "13",
-    "sec-websocket-key": base64(Buffer.alloc(16)),
-    "sec-websocket-protocol": `Bearer, ${podToken("ES384")}`,
-  };
-  const socket = (await once(get(`${first.url}/v3/watch`, { headers }), "upgrade"))[1] as Socket;
-  const create = Buffer.from(JSON.stringify({ create_request: KEY }));
-  // Node 18 has no WebSocket. This is one short text frame with a mask of zeros.
-  socket.write(Buffer.from([0x81, 0x80 | create.length, 0, 0, 0, 0, ...create]));
+  const url = `${first.url.replace("http", "ws")}/v3/watch`;
+  const socket = new WebSocket(url, ["Bearer", podToken("ES384")]);
+  await once(socket, "open");
+  socket.send(JSON.stringify({ create_request: KEY }));
   let received = "";
-  for await (const piece of socket) {
+  for await (const [message] of on(socket, "message")) {
     delete pairs.ES384;
-    received += piece;
+    received += (message as MessageEvent<string>).data;
     if (received.includes("has no key")) break;
   }
+  socket.close();
   assert.match(received, /"created":true}.*has no key/s);
 });
 

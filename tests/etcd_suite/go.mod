@@ -1,6 +1,6 @@
 module datum.dev/etcd_suite
 
-go 1.26
+go 1.27
 
 require (
 	go.etcd.io/etcd/etcdctl/v3 v3.7.4

@@ -6,7 +6,7 @@ set -euo pipefail
 version=26.4.0
 home=$(realpath -m "$1")
 if [ ! -f "$home/keycloak-$version/complete" ]; then
-  mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+  mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
     "-Dartifact=org.keycloak:keycloak-quarkus-dist:$version:tar.gz" "-DoutputDirectory=$home"
   tar -xzf "$home/keycloak-quarkus-dist-$version.tar.gz" -C "$home"
   touch "$home/keycloak-$version/complete"

@@ -58,7 +58,7 @@ done
 echo 'dependencies { implementation "dev.datum:datum-config:0.4.0" }' >>java/build.gradle
 cat >>spring/build.gradle <<'END'
 dependencies {
-  implementation platform("org.springframework.boot:spring-boot-dependencies:4.2.0")
+  implementation platform("org.springframework.boot:spring-boot-dependencies:4.2.1")
   implementation "org.springframework.boot:spring-boot-starter-web"
   implementation "org.springframework.boot:spring-boot-starter-validation"
   implementation "dev.datum:datum-spring-boot-starter:0.4.0"
@@ -71,7 +71,7 @@ for client in java spring; do
   for kind in "" sources javadoc; do
     mvn -q -B "-Dmaven.repo.local=$work/m2" -DoutputDirectory="maven$kind" \
       ${kind:+-Dclassifier=$kind -DincludeGroupIds=dev.datum} \
-      org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+      org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
   done
   ls mavensources/datum-*-sources.jar mavenjavadoc/datum-*-javadoc.jar
   javac -parameters -cp 'maven/*' -d maven src/main/java/Shop.java

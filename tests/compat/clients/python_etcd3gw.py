@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# packages: etcd3gw==2.7.0
+# packages: etcd3gw==2.8.0
 """Uses each member through PyPI's etcd3gw, which speaks to the JSON gateway."""
 
 import base64

@@ -33,7 +33,7 @@ case $client in
     mkdir -p "$HOME/.m2"
     MAVEN_OPTS="${options[*]} ${MAVEN_OPTS:-}" flock "$HOME/.m2/datum.lock" \
       mvn --quiet --batch-mode "-Dnacos.version=${3:-}" -DoutputDirectory=jars \
-      org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies >&2
+      org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies >&2
     main=${client^}Client
     case $client in
       spring) cp "$here/java/JavaClient.java" . ;;

@@ -174,5 +174,5 @@ func main() {
 		fmt.Printf("%d facts, %d differences\n%s\n", len(theirs), len(found), strings.Join(found, "\n"))
 		os.Exit(1)
 	}
-	fmt.Printf("%d facts of etcd api 3.7.1 compared, no difference\n", len(theirs))
+	fmt.Printf("%d facts of etcd api 3.7.5 compared, no difference\n", len(theirs))
 }

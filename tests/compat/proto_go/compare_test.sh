@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Compares the .proto files with the descriptors of go.etcd.io/etcd/api/v3 at 3.7.1. Then checks
+# Compares the .proto files with the descriptors of go.etcd.io/etcd/api/v3 at 3.7.5. Then checks
 # that a changed field number is found.
 set -euo pipefail
 

@@ -48,7 +48,7 @@ func Stock(program string) (string, error) {
 		return binary, nil
 	}
 	pkg := "go.etcd.io/etcd/" + program + "/v3"
-	module := fmt.Sprintf("module stock\n\ngo 1.26\n\nrequire %s %s\n", pkg, EtcdVersion)
+	module := fmt.Sprintf("module stock\n\ngo 1.27\n\nrequire %s %s\n", pkg, EtcdVersion)
 	if err := os.WriteFile(filepath.Join(directory, "go.mod"), []byte(module), 0o644); err != nil {
 		return "", err
 	}

@@ -37,7 +37,7 @@ export GOGC=400 JAVA_TOOL_OPTIONS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 `
 
 // DependencyPlugin needs a goal at its end.
-const DependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:"
+const DependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:"
 
 // CopyDependencies is the goal that copies a project's jars to the folder -DoutputDirectory.
 const CopyDependencies = DependencyPlugin + "copy-dependencies"

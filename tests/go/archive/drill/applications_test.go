@@ -47,7 +47,7 @@ func buildPrograms(t *testing.T) programs {
 		go -C "$2/client/go" build -o "$2/app" app.go
 		MAVEN_OPTS="-XX:TieredStopAtLevel=1 $MAVEN_OPTS" flock ~/.m2/datum.lock \
 			mvn --batch-mode -q -f "$2/client/java" -DoutputDirectory="$2/lib" \
-			compile org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies`, "-", checkout(), home)
+			compile org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies`, "-", checkout(), home)
 	classes := fmt.Sprintf("%[1]s/lib/*:%[1]s/client/java/target/classes", home)
 	return programs{
 		"go":   {filepath.Join(home, "app")},

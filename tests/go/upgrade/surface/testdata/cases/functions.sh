@@ -57,7 +57,7 @@ decode_in_java() {
     # Maven does not lock its repository, and another test may download the same files.
     mkdir -p ~/.m2
     flock ~/.m2/datum.lock mvn -B -q -f "$project" compile \
-      org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies >&2 || return 127
+      org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies >&2 || return 127
   fi
   java -cp "$project/target/classes:$project/target/dependency/*" Decode "$ETCDCTL_ENDPOINTS" "$@" ||
     return 127
