@@ -30,7 +30,7 @@ class Release:
     quick: bool
 
     @staticmethod
-    def of(server: Path, datumctl: Path, console_licences: Path, quick: bool) -> "Release":
+    def of(server: Path, datumctl: Path, console_licences: Path, quick: bool) -> Release:
         programs = {"datum-server": server.resolve(), "datumctl": datumctl.resolve()}
         said = files.output_of(programs["datum-server"], "--version")
         facts = dict(re.findall(r"(?m)^(.+): (.+)$", said))

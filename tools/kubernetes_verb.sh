@@ -33,6 +33,7 @@ find_kubernetes_tools() {
     command -v micromamba >/dev/null || fail "kubernetes needs micromamba in PATH"
     micromamba create --quiet --yes --prefix "$directory" --override-channels -c conda-forge \
       "${KUBERNETES_TOOLS[@]}"
+    python3 -m pip install --quiet --upgrade --target "$directory/python" PyYAML==6.0.5
     touch "$directory/complete"
   fi
   tools/setup/install tests/kubernetes/debian_packages.txt packaging/debian_packages.txt
@@ -43,7 +44,7 @@ find_kubernetes_tools() {
   # shellcheck source=tests/alerts/find_promtool.sh
   source tests/alerts/find_promtool.sh
   take prometheus prometheus
-  export PATH=$directory/bin:$prometheus_tools/usr/bin:$PATH:/usr/sbin
+  export PATH=$directory/bin:$prometheus_tools/usr/bin:$PATH:/usr/sbin PYTHONPATH=$directory/python
 }
 
 run_kubernetes() {
@@ -67,8 +68,8 @@ run_kubernetes() {
   go -C / mod download $CERT_MANAGER $PROMETHEUS_OPERATOR
   modules=$(go env GOMODCACHE)
   crds=$modules/$PROMETHEUS_OPERATOR/example/prometheus-operator-crd
-  # Debian's Python has the module yaml. All programs end with this process.
-  exec unshare --net --mount --pid --mount-proc --kill-child /usr/bin/python3 -B -u \
+  # All programs end with this process.
+  exec unshare --net --mount --pid --mount-proc --kill-child python3 -B -u \
     tests/kubernetes/run.py "--packages=$(readlink -f "${packages:-dist}")" \
     "--old-packages=$old/packages" "--definition=$crds/monitoring.coreos.com_servicemonitors.yaml" \
     "--definition=$modules/$CERT_MANAGER/deploy/crds/cert-manager.io_certificates.yaml" \

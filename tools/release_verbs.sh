@@ -71,9 +71,11 @@ build_release() {
     local package=client/ctl
     [ -d $package ] || package=client
     # Releases up to 0.4 need the system's g++.
-    [ -e tools/setup/toolchain ] || PATH=/usr/bin:$PATH
+    local path=$PATH
+    [ -e tools/setup/toolchain ] || path=/usr/bin:$PATH
     # The commit's .bazelrc names the same disk cache. --batch leaves no Bazel server behind.
-    ./bazelw --batch "--output_base=$directory/bazel" build //server "//$package:datumctl" 9>&-
+    PATH=$path ./bazelw --batch "--output_base=$directory/bazel" \
+      build //server "//$package:datumctl" 9>&-
     install bazel-bin/server/server "$directory/server"
     install "bazel-bin/$package/datumctl" "$directory/datumctl.part"
     mv "$directory/datumctl.part" "$directory/datumctl"

@@ -6,9 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
 
-Result = TypeVar("Result")
 CHECKOUT = Path(__file__).resolve().parents[2]
 
 
@@ -37,7 +35,7 @@ def running(log: Path, *command: str | Path) -> Iterator[None]:
         process.wait()
 
 
-def until(what: str, look: Callable[[], Result | None], seconds: float = 120) -> Result:
+def until[Result](what: str, look: Callable[[], Result | None], seconds: float = 120) -> Result:
     """Waits for a true result. An exception is a failure, and not a reason to look again."""
     due = time.monotonic() + seconds
     while not (result := look()):

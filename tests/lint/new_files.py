@@ -27,8 +27,6 @@ CHECKSTYLE_VERSION = "14.6.0"
 MYPY_VERSION = "2.5.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "datum-tools"
 WEB = Path(__file__).resolve().parents[2] / "server/features/console/web"
-# The build of the server must not need the newer Python, and one suite uses Debian's yaml.
-RUN_BY_SYSTEM_PYTHON = ["tools/**", "server/**", "tests/kubernetes/**"]
 NPM_LOCK = threading.Lock()
 CHECKSTYLE_POM = f"""<project><modelVersion>4.0.0</modelVersion>
 <groupId>dev.datum</groupId><artifactId>lint</artifactId><version>1</version>
@@ -103,9 +101,13 @@ def clang_tidy(root: Path, paths: list[str]) -> str:
 def ruff(root: Path, paths: list[str]) -> str:
     program = from_pypi("ruff", RUFF_VERSION) / "bin" / "ruff"
     # Without src=[], ruff takes a script's module `api` for the folder api/, and sorts it apart.
-    options = ["--no-cache", "--line-length=100", "--config=src=[]", "--target-version=py315",
-               f"--config=per-file-target-version.py311={json.dumps(RUN_BY_SYSTEM_PYTHON)}"]
-    return complaint(run(root, program, "check", *options, *paths))
+    options = ["--no-cache", "--line-length=100", "--config=src=[]"]
+    # The system's Python runs the scripts that build the server.
+    older = [path for path in paths if path.startswith(("tools/", "server/"))]
+    groups = {"py311": older, "py315": [path for path in paths if path not in older]}
+    return "".join(
+        complaint(run(root, program, "check", *options, f"--target-version={version}", *group))
+        for version, group in groups.items() if group)
 
 
 def mypy(root: Path, paths: list[str]) -> str:

@@ -5,9 +5,7 @@ import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
-Result = TypeVar("Result")
 BASH = ("bash", "-euo", "pipefail", "-c")
 
 
@@ -29,7 +27,7 @@ def stop(process: subprocess.Popen[bytes]) -> None:
     process.wait(120)
 
 
-def eventually(attempt: Callable[[], Result], log: Path | None = None) -> Result:
+def eventually[Result](attempt: Callable[[], Result], log: Path | None = None) -> Result:
     """Repeats an attempt that raises AssertionError, for up to a minute."""
     due = time.monotonic() + 60
     while True:

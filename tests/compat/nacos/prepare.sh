@@ -35,11 +35,12 @@ case $client in
       mvn --quiet --batch-mode "-Dnacos.version=${3:-}" -DoutputDirectory=jars \
       org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies >&2
     main=${client^}Client
+    package=dev/datum/compat
     case $client in
-      spring) cp "$here/java/JavaClient.java" . ;;
-      cloud | dubbo) cp "$here/java/Calls.java" . ;;
+      spring) cp "$here/java/$package/JavaClient.java" $package ;;
+      cloud | dubbo) cp "$here/java/$package/Calls.java" $package ;;
     esac
-    javac -proc:none -cp 'jars/*' -d classes ./*.java >&2
+    javac -proc:none -cp 'jars/*' -d classes $package/*.java >&2
     # The client keeps its logs and snapshots in the user's home.
     printf '%s\n' java "${options[@]}" -Duser.home=. -cp "$PWD/classes:$PWD/jars/*" \
       "dev.datum.compat.$main"

@@ -126,7 +126,7 @@ func TestASecondRunRemembersARefuserThatStopsDuringItsLookUps(t *testing.T) {
 	r := rig.New(t, 1)
 	wanted := rig.Files{}
 	var last *rig.Program
-	for _, name := range strings.Split("efghijklabcd", "") {
+	for name := range strings.SplitSeq("efghijklabcd", "") {
 		wanted[name+"/k"] = name
 		r.Write("/p/"+name+"/k", name)
 		last = rig.Start(t, r.Command("sync", t.TempDir(), "--prefix=/p/"+name, "--name="+name, `--check=! grep d "$DATUM_DIR/k"`))

@@ -97,7 +97,7 @@ func TestTheLogWaitsForTheArchiveUpToItsLimit(t *testing.T) {
 
 func TestAStandbyFollowsAnArchiveThatWasPutBackFromAnOlderCopy(t *testing.T) {
 	primary, standby := startSites(t, 1)
-	for _, value := range strings.Fields("1 2 3 4 5 6 7 8 9") {
+	for value := range strings.FieldsSeq("1 2 3 4 5 6 7 8 9") {
 		primary.put(value)
 		standby.awaitsValue(value)
 	}

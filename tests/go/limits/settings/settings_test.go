@@ -107,13 +107,13 @@ func TestZerosServeClientsAndSecretsAreNotShown(t *testing.T) {
 
 func TestAServerRunsWithHugeValues(t *testing.T) {
 	flags, address := lone(t, "data")
-	for _, name := range strings.Fields(`quota-backend-bytes max-request-bytes max-txn-ops
+	for name := range strings.FieldsSeq(`quota-backend-bytes max-request-bytes max-txn-ops
 			max-concurrent-streams max-watchers watch-stream-bytes watch-memory-bytes answer-memory-bytes
 			log-reserve-bytes snapshot-catchup-entries scrub-rate-bytes min-free-bytes block-cache-bytes
 			write-buffer-bytes rpc-memory-bytes memory-bytes client-threads read-threads rocksdb-threads auth-token-ttl`) {
 		flags = append(flags, "--"+name+"=18446744073709551615")
 	}
-	for _, name := range strings.Fields(`grpc-keepalive-min-time grpc-keepalive-interval
+	for name := range strings.FieldsSeq(`grpc-keepalive-min-time grpc-keepalive-interval
 			grpc-keepalive-timeout watch-progress-notify-interval unread-timeout scrub-pause`) {
 		flags = append(flags, "--"+name+"=2562047h")
 	}

@@ -32,7 +32,7 @@ func readRecord(t *testing.T, recordFile string) map[string]outcome {
 			plain = changes
 		}
 		all[name] = maps.Clone(plain)
-		for _, pattern := range strings.Fields(changes["-"]) {
+		for pattern := range strings.FieldsSeq(changes["-"]) {
 			drop(all[name], pattern)
 		}
 		delete(changes, "-")

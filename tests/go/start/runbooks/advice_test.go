@@ -67,7 +67,7 @@ func (s *site) advice(h *host, reason, begins string) (steps []string) {
 }
 
 func (s *site) named(names string, speaker *host) (hosts []*host) {
-	for _, name := range strings.Split(names, ", ") {
+	for name := range strings.SplitSeq(names, ", ") {
 		candidates := slices.Concat([]*host{speaker}, s.hosts, s.all)
 		hosts = append(hosts, candidates[slices.IndexFunc(candidates, func(h *host) bool { return h.name() == name })])
 	}

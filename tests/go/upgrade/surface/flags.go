@@ -33,7 +33,7 @@ func serverFlags(build release.Build) ([]string, error) {
 	help, err := helpOf(build.Server)
 	var items []string
 	for _, line := range serverFlagLine.FindAllString(help, -1) {
-		for _, flag := range strings.Fields(line) {
+		for flag := range strings.FieldsSeq(line) {
 			items = append(items, "flag server "+flag)
 		}
 	}

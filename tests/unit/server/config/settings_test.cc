@@ -3,6 +3,7 @@
 // Values as templates and people write them, and the warnings about those that do not count.
 
 #include "server/config/settings.h"
+#include "absl/strings/match.h"
 
 #include <filesystem>
 
@@ -92,7 +93,7 @@ TEST(SettingsTest, EachSizeAndDurationTakesUnits) {
     if (!is_time && flag.takes != "bytes") continue;
     const auto line = ParseCommandLine({"--" + flag.name + (is_time ? "=7d" : "=1GiB")}, {});
     // Some flags have a lower maximum.
-    const bool is_too_high = line.status().message().contains("it must be");
+    const bool is_too_high = absl::StrContains(line.status().message(), "it must be");
     EXPECT_TRUE(line.ok() || is_too_high) << flag.name << ": " << line.status();
   }
   EXPECT_TRUE(ParseCommandLine({"--election-timeout=2s", "--heartbeat-interval=0.1s"}, {}).ok());
