@@ -2,14 +2,32 @@
 
 #include "client/ctl/commands.h"
 
+#include <algorithm>
 #include <iostream>
+#include <ranges>
 #include <utility>
+
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 
 namespace client {
 namespace {
 
+// CLI11 lists the flags after "Needs:" and "Excludes:" in the order of their addresses in memory.
+class SortedFlags : public CLI::Formatter {
+ public:
+  std::string make_option_opts(const CLI::Option* option) const override {
+    std::vector<std::string> words = absl::StrSplit(CLI::Formatter::make_option_opts(option), ' ');
+    const auto are_flags = [](const std::string& a, const std::string& b) {
+      return a.starts_with('-') && b.starts_with('-');
+    };
+    for (const auto flags : words | std::views::chunk_by(are_flags)) std::ranges::sort(flags);
+    return absl::StrJoin(words, " ");
+  }
+};
+
 // Puts the commands before the global flags. They stay one section, for scripts that read it.
-class Overview final : public CLI::Formatter {
+class Overview final : public SortedFlags {
  public:
   std::string make_help(const CLI::App* app, std::string name,
                         CLI::AppFormatMode mode) const override {
@@ -49,6 +67,7 @@ void AddHelp(CLI::App* parent, Arguments* arguments) {
 }  // namespace
 
 void AddCommands(CLI::App* parent, Arguments* arguments) {
+  parent->formatter(std::make_shared<SortedFlags>());  // each command inherits it
   const auto add = [&](const char* group, std::initializer_list<Declaration*> declarations) {
     for (Declaration* declare : declarations) declare(parent, arguments);
     for (CLI::App* command : parent->get_subcommands({})) {
