@@ -99,10 +99,12 @@ TEST_F(LoopTest, TimersRunInTheOrderOfTheirTimes) {
 }
 
 TEST_F(LoopTest, QueuedJobsRunBeforeTheLoopIsDestroyed) {
-  loop_->Run([this] {
-    loop_->Run([this] {
+  // The optional is already empty while it destroys the loop.
+  Loop* const loop = &*loop_;
+  loop->Run([this, loop] {
+    loop->Run([this, loop] {
       events_ += "a";
-      loop_->Run([this] { events_ += "b"; });
+      loop->Run([this] { events_ += "b"; });
     });
   });
   loop_.reset();
