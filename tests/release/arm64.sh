@@ -3,7 +3,7 @@
 #
 # arm64.sh DIRECTORY: builds the server for arm64 there, and runs it under qemu in a mixed cluster.
 set -euo pipefail
-libraries=$1/libraries
+libraries=$1/libraries triple=aarch64-linux-gnu
 
 if [ ! -d "$libraries" ]; then
   rm -rf "$libraries.part"
@@ -18,10 +18,24 @@ if [ ! -d "$libraries" ]; then
   mv "$libraries.part" "$libraries"
 fi
 
+# The cross compiler can be one release behind the native one. It does not know Debian's folders.
+compiler=$1/compiler
+if [ ! -e "$compiler/complete" ]; then
+  tools/setup/from_conda.py --only='gcc|gxx|stdcxx|binutils|ld_impl' "$compiler" \
+    'gxx_impl_linux-aarch64>=15'
+  touch "$compiler/complete"
+fi
+runtime=$(dirname "$compiler"/lib/gcc/*/*/libstdc++.so.6)
+
 # The build runs none of its own programs. So Bazel may take this for the machine's compiler.
-printf '#!/bin/sh\nexec aarch64-linux-gnu-gcc "--sysroot=%s" "$@"\n' "$libraries" >"$1/gcc"
+cat >"$1/gcc" <<END
+#!/bin/sh
+exec "$compiler/bin/aarch64-conda-linux-gnu-gcc" "--sysroot=$libraries" \\
+  -idirafter "$libraries/usr/include/$triple" "-B$libraries/usr/lib/$triple" \\
+  "-L$libraries/lib/$triple" "-Wl,-rpath,$runtime" "\$@"
+END
 chmod +x "$1/gcc"
-ln -sf "$(command -v aarch64-linux-gnu-ld.gold)" "$1/ld.gold"
+ln -sf "$(command -v $triple-ld.gold)" "$1/ld.gold"
 ./bazelw --batch "--output_base=$1/bazel" build "--symlink_prefix=$1/bazel-" \
   --experimental_no_product_name_out_symlink "--repo_env=CC=$1/gcc" //server //client/ctl:datumctl
 tests/release/mixed.sh "$1"/bazel-bin/{server/server,client/ctl/datumctl} \
