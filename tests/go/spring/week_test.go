@@ -3,6 +3,7 @@
 package spring
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -114,6 +115,11 @@ func TestATeamLivesAWeek(t *testing.T) {
 	right := nginxSettings(w.edge, "return 200 'right';")
 	w.commit("edge/nginx.conf", right, "1", "1s").Ends(0, "Written as revision 3")
 	w.commit("edge/nginx.conf", nginxSettings(w.edge, "return 503;"), "1", "1h").Ends(1, "--health has failed")
+	// sync reports the failure before nginx has loaded the good file again.
+	must.Recover(t, "the end of the 503s", func(context.Context) error {
+		_, err := get("http://" + w.edge)
+		return err
+	})
 	awaitPage(t, "http://"+w.edge, "right")
 	w.git["edge/nginx.conf"] = right
 
