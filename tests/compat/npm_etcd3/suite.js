@@ -10,7 +10,9 @@ const { readFileSync } = require('fs');
 const { Etcd3, EtcdLockFailedError } = require('etcd3');
 
 const { CACERT, CERT, ENDPOINTS, KEY, PASSWORD, SCHEME } = process.env;
-const hosts = ENDPOINTS.split(',').map((endpoint) => `${SCHEME}://${endpoint}`);
+// Node.js refuses an IP address as the name of a TLS server.
+const names = SCHEME === 'https' ? ENDPOINTS.replaceAll('127.0.0.1', 'localhost') : ENDPOINTS;
+const hosts = names.split(',').map((endpoint) => `${SCHEME}://${endpoint}`);
 const credentials = SCHEME === 'https' ? {
   rootCertificate: readFileSync(CACERT),
   privateKey: readFileSync(KEY),
