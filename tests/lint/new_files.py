@@ -132,8 +132,8 @@ def from_maven() -> Path:
         home.mkdir(parents=True, exist_ok=True)
         (home / "pom.xml").write_text(CHECKSTYLE_POM)
         # A repository of its own, because Maven does not lock the one that other tests use.
-        subprocess.run(["mvn", "--quiet", "--batch-mode", "-Dmaven.repo.local=repository",
-                        "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"],
+        goal = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
+        subprocess.run(["mvn", "--quiet", "--batch-mode", "-Dmaven.repo.local=repository", goal],
                        cwd=home, check=True)
         (home / "complete").touch()
     return home / "target/dependency"

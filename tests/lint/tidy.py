@@ -25,7 +25,8 @@ sys.path.append(str(BUILD_TOOLS))
 import units
 
 PROGRAM = "clang-tidy-22"
-FLAGS = ["-xc++", "-std=c++23", "-I.", "-w"]
+# Debian's Abseil uses uintptr_t without its header.
+FLAGS = ["-xc++", "-std=c++23", "-I.", "-w", "--include=cstdint"]
 BATCH_FILES_MAX = 24
 # A change to one of these may bring findings in any file.
 SETTINGS = {"tests/lint/old_files.txt", "tests/lint/tidy.py"}
