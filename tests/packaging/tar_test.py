@@ -11,7 +11,7 @@ from manual import INSTALL
 from network import Namespace
 from processes import eventually, run
 
-GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2")
+GLIBC = ("libc.so.6", "libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2")
 
 
 class TarTest(unittest.TestCase):
