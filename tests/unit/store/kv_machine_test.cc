@@ -16,8 +16,6 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-const std::string kZero(1, '\0');
-
 absl::Status Grant(MachineDriver* driver, int64_t id, int64_t ttl = 60) {
   InternalRaftRequest request;
   request.mutable_lease_grant()->set_id(id);
