@@ -32,7 +32,8 @@ cat >"$1/gcc" <<END
 #!/bin/sh
 exec "$compiler/bin/aarch64-conda-linux-gnu-gcc" "--sysroot=$libraries" \\
   -idirafter "$libraries/usr/include/$triple" "-B$libraries/usr/lib/$triple" \\
-  "-L$libraries/lib/$triple" "-Wl,-rpath,$runtime" "\$@"
+  "-L$libraries/lib/$triple" "-Wl,-rpath,$runtime" \\
+  "-Wl,-rpath-link,$runtime:$libraries/usr/lib/$triple:$libraries/lib/$triple" "\$@"
 END
 chmod +x "$1/gcc"
 ln -sf "$(command -v $triple-ld.gold)" "$1/ld.gold"
