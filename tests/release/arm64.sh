@@ -36,7 +36,6 @@ exec "$compiler/bin/aarch64-conda-linux-gnu-gcc" "--sysroot=$libraries" \\
   "-Wl,-rpath-link,$runtime:$libraries/usr/lib/$triple:$libraries/lib/$triple" "\$@"
 END
 chmod +x "$1/gcc"
-ln -sf "$(command -v $triple-ld.gold)" "$1/ld.gold"
 ./bazelw --batch "--output_base=$1/bazel" build "--symlink_prefix=$1/bazel-" \
   --experimental_no_product_name_out_symlink "--repo_env=CC=$1/gcc" //server //client/ctl:datumctl
 tests/release/mixed.sh "$1"/bazel-bin/{server/server,client/ctl/datumctl} \
