@@ -37,15 +37,17 @@ func TestInspectShowsAllMembersAndItsFirstWayKeepsTheNewestData(t *testing.T) {
 	s, waits := returnToForced(t)
 	const rows = `n1 .* serves .* 29 . 20.*\n.*n2 .* does not serve .* 2\d . 20.*\n.*n3 .* does not serve (?s:.*)\nn2, n3: `
 	said := s.inspect(waits, "", rows)
-	before := s.run(fingerprint, waits)
+	// The member keeps its RocksDB open, and that flushes its own file LOG after some seconds.
+	const files = `(` + fingerprint + `) | sed '/\/LOG$/s/^[0-9 ]*//'`
+	before := s.run(files, waits)
 	if other := s.inspect(s.hosts[0], "", rows); strings.Join(firstWay(other), "") != strings.Join(firstWay(said), "") {
 		t.Errorf("two members give different commands:\n%s\n%s", said, other)
 	}
 	if alone := s.run(`datumctl inspect $DATA`, waits); strings.Contains(alone, "Newest:") || !strings.Contains(alone, "n1, n3 may have newer") {
 		t.Errorf("one directory: %s", alone)
 	}
-	if s.run(fingerprint, waits) != before {
-		t.Error("the files have changed")
+	if after := s.run(files, waits); after != before {
+		t.Errorf("the files were:\n%s\nThey are:\n%s", before, after)
 	}
 	s.follow(firstWay(said), waits)
 	s.serves()

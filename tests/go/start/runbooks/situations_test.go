@@ -50,6 +50,7 @@ func everybody(s *site) []*host { return s.hosts }
 
 // forced leaves n2 and n3 with 20 keys, and n1 as a cluster of its own with 25.
 func forced(s *site) {
+	s.hosts[0].CatchUp(s)
 	s.kill(s.hosts[1:]...)
 	s.hosts[0].set("--force-new-cluster")
 	s.start(s.hosts[0])
