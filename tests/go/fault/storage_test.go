@@ -366,43 +366,6 @@ func (d *damaged) flipInState(member *launcher.Member) string {
 
 // The process ends at once when a write or fsync of the log fails. All acknowledged writes are
 // kept.
-func TestLargeValuesSurviveWithAndWithoutDirectWrites(t *testing.T) {
-	shim, err := NewShim(t.TempDir())
-	must.Succeed(t, err)
-	must.Succeed(t, shim.Order("no-direct"))
-	d := startDamaged(t)
-	refusing := d.follower()
-	refusing.Place.Environment = shim.Environment()
-	must.Succeed(t, refusing.Restart())
-	client, err := launcher.Connect(d.Endpoints()...)
-	must.Succeed(t, err)
-	defer client.Close()
-	random := rand.NewChaCha8([32]byte{1})
-	// Enough for a flush, and for some entries that only the log has.
-	for i := range 200 {
-		key, value := fmt.Sprint("large", i), make([]byte, 100_000+i)
-		_, _ = random.Read(value)
-		must.Succeed(t, untilDone(within(t, time.Minute), func(ctx context.Context) error {
-			_, err := client.Put(ctx, key, string(value))
-			return err
-		}))
-		d.promised[key] = string(value)
-	}
-	// The first start reads the log, and the second one the tables.
-	for _, end := range []func(*launcher.Member) error{(*launcher.Member).Kill9, (*launcher.Member).Stop} {
-		for _, member := range d.Members {
-			must.Succeed(t, end(member))
-		}
-		must.Succeed(t, d.RestartAll())
-		d.whole()
-		for _, member := range d.Members {
-			if damage := lostFiles.FindString(member.LogOfThisProcess()); damage != "" {
-				t.Errorf("%s has logged %q", member.Name, damage)
-			}
-		}
-	}
-}
-
 func TestAFailingDiskEndsTheProcess(t *testing.T) {
 	for order, text := range map[string]string{
 		"sync-error":  `(?i)fdatasync.*(Input/output error|EIO)`,

@@ -6,6 +6,8 @@
 //   write-error  pwrite to files in .../log/ fails with EIO
 //   sync-lies    fsync and fdatasync report success and do nothing
 //   no-direct    pwrite to files with O_DIRECT fails with EINVAL
+// Each pwrite with O_DIRECT adds a line to DISK_ORDERS.direct: "written" or "refused", and then
+// "log" or "table".
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -60,15 +62,26 @@ int fsync(int file) {
   return (int)syscall(SYS_fsync, file);
 }
 
+static ssize_t write_directly(int file, const void* bytes, size_t length, off_t offset) {
+  errno = EINVAL;
+  ssize_t written = ordered("no-direct") ? -1 : syscall(SYS_pwrite64, file, bytes, length, offset);
+  int saved = errno;
+  char path[4096];
+  snprintf(path, sizeof path, "%s.direct", getenv("DISK_ORDERS"));
+  int notes = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  dprintf(notes, "%s %s\n", written < 0 ? "refused" : "written",
+          is_of_the_log(file) ? "log" : "table");
+  close(notes);
+  errno = saved;
+  return written;
+}
+
 ssize_t pwrite(int file, const void* bytes, size_t length, off_t offset) {
   if (ordered("write-error") && is_of_the_log(file)) {
     errno = EIO;
     return -1;
   }
-  if (ordered("no-direct") && (fcntl(file, F_GETFL) & O_DIRECT) != 0) {
-    errno = EINVAL;
-    return -1;
-  }
+  if ((fcntl(file, F_GETFL) & O_DIRECT) != 0) return write_directly(file, bytes, length, offset);
   return syscall(SYS_pwrite64, file, bytes, length, offset);
 }
 
