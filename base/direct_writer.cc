@@ -6,27 +6,16 @@
 #include <unistd.h>
 
 namespace base {
-namespace {
-
-uintptr_t AddressOf(const char* bytes) { return reinterpret_cast<uintptr_t>(bytes); }
-
-}  // namespace
 
 std::string DirectWriter::BufferFor(uint64_t offset, size_t bytes) {
   std::string buffer;
   buffer.reserve(kBlockBytes + bytes);
-  buffer.resize((offset - AddressOf(buffer.data())) % kBlockBytes);
+  buffer.resize((offset - reinterpret_cast<uintptr_t>(buffer.data())) % kBlockBytes);
   return buffer;
 }
 
 bool DirectWriter::Write(uint64_t offset, std::string_view bytes) {
   if (has_failed_) return false;
-  std::string copy;
-  if (AddressOf(bytes.data()) % kBlockBytes != 0) {
-    copy = BufferFor(0, bytes.size());
-    const size_t padding = copy.size();
-    bytes = std::string_view(copy.append(bytes)).substr(padding);
-  }
   const int descriptor = open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC);
   has_failed_ = descriptor < 0 || pwrite(descriptor, bytes.data(), bytes.size(),
                                          static_cast<off_t>(offset)) != std::ssize(bytes);
