@@ -287,6 +287,17 @@ class RocksEngine::Database {
                                 << base::Quoted(status.ToString());
   }
 
+  // The blocks of deleted files stay in the cache until others displace them. A store that has
+  // shrunk may never read so many.
+  void EmptyCacheIfFilesHaveShrunk() {
+    uint64_t bytes = 0;
+    if (!db_->GetAggregatedIntProperty("rocksdb.live-sst-files-size", &bytes)) return;
+    file_bytes_max_ = std::max(file_bytes_max_, bytes);
+    if (bytes >= file_bytes_max_ / 4) return;
+    file_bytes_max_ = bytes;
+    cache_->EraseUnRefEntries();
+  }
+
   std::atomic<bool> values_are_cached = false;
   // The bound of DropValuesBelow for which TidyStep has last read the family.
   std::array<std::string, kFamilyCount> tidied_values_below;
@@ -311,6 +322,8 @@ class RocksEngine::Database {
   // Protected by flush_mutex_. It includes the default family.
   std::vector<rocksdb::ColumnFamilyHandle*> all_handles_;
   FileScrub scrub_;
+  // The largest size of all files since the cache was emptied. Only TidyStep uses it.
+  uint64_t file_bytes_max_ = 0;
 };
 
 namespace {
@@ -505,6 +518,7 @@ bool RocksEngine::TidyStep(uint64_t room_bytes) {
   }
   if (database_->note().in_use()) {
     database_->note().Take("the removal of replaced files", DeleteReplacedFiles(database_->db()));
+    database_->EmptyCacheIfFilesHaveShrunk();
   }
   return tidied;
 }

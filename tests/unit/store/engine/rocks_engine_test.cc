@@ -15,6 +15,7 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
+#include "rocksdb/perf_context.h"
 #include "store/engine/rocks_offline.h"
 #include "store/format/keys.h"
 #include "tests/unit/store/file_damage.h"
@@ -93,6 +94,24 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
   }
   // RocksDB compacts on its own thread. The test times out if anything is left.
   while (engine->EstimateBytes(Family::kDatum, "", "") > 0) std::this_thread::yield();
+}
+
+TEST(RocksEngineTest, TheCacheOfBlocksIsEmptiedWhenMostFilesAreGone) {
+  const std::unique_ptr<Engine> engine = Open(Directory("shrinks")).value();
+  Put(engine.get(), Family::kDatum, "stays", "1");
+  for (int i = 1; i < 10'000; ++i) Put(engine.get(), Family::kRevision, RevisionKey({i, 0}), "x");
+  engine->Flush();
+  const auto tidy_and_count_reads = [&] {
+    while (engine->TidyStep(UINT64_MAX)) continue;
+    rocksdb::get_perf_context()->Reset();
+    EXPECT_EQ(ValueOf(*engine, Family::kDatum, "stays"), "1");
+    return rocksdb::get_perf_context()->block_read_count;
+  };
+  EXPECT_GT(tidy_and_count_reads(), 0);
+  EXPECT_EQ(tidy_and_count_reads(), 0);
+  engine->DropKeysBelow(Family::kRevision, RevisionKey({10'000, 0}));
+  EXPECT_GT(tidy_and_count_reads(), 0);
+  EXPECT_EQ(tidy_and_count_reads(), 0);
 }
 
 // Some reads begin before the compaction ends, and end after it.
