@@ -70,7 +70,10 @@ std::optional<int64_t> AutoCompaction::DueRevision(base::TimePoint now, int64_t 
       break;
   }
   if (wanted.has_value()) missed_ = wanted;
-  if (missed_.has_value() && *missed_ <= std::max<int64_t>(compact_revision, 0)) missed_.reset();
+  if (missed_.has_value() && *missed_ <= std::max<int64_t>(compact_revision, 0)) {
+    missed_.reset();
+    again_ = now;
+  }
   if (!is_leader || !missed_.has_value() || now < again_) return std::nullopt;
   again_ = now + kRetryPause;
   return missed_;

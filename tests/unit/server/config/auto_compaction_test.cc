@@ -78,6 +78,17 @@ TEST(AutoCompactionTest, KeepsRevisionsThatAreYoungerThanThePeriod) {
   EXPECT_EQ(compaction.DueRevision(now, ++revision, 2, true), 12);
 }
 
+TEST(AutoCompactionTest, AShortPeriodDoesNotWaitForThePauseOfAFailure) {
+  AutoCompaction compaction(*ParseAutoCompaction("periodic", "10s"));
+  int64_t compacted = -1;
+  for (int second = 0; second <= 60; ++second) {
+    const auto wanted =
+        compaction.DueRevision(base::TimePoint() + seconds(second), 1 + second, compacted, true);
+    EXPECT_EQ(wanted.has_value(), second > 0 && second % 10 == 0) << second;
+    compacted = wanted.value_or(compacted);
+  }
+}
+
 TEST(AutoCompactionTest, ALongPeriodIsCheckedEveryHour) {
   AutoCompaction compaction(*ParseAutoCompaction("periodic", "5"));
   base::TimePoint now{};
