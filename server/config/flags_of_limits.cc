@@ -100,8 +100,8 @@ std::vector<Flag> MemoryFlags() {
        SetDuration(&Config::unread_timeout)},
       {"log-reserve-bytes", kGroup, "bytes", "268435456",
        "How much of the Raft log is kept for members that are behind. A member that needs older "
-       "entries receives a snapshot. Without this flag, a smaller store keeps only its own size, "
-       "but at least 16 MiB.",
+       "entries receives a snapshot. Without this flag, a smaller store keeps only half its own "
+       "size, but at least 16 MiB.",
        SetNumber(&Config::log_reserve_bytes)},
       {"snapshot-catchup-entries", kGroup, "number", "0",
        "The Raft log keeps at least this many entries, even if they need more than "

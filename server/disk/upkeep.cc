@@ -185,7 +185,7 @@ std::vector<store::PrefixSize> Upkeep::prefixes() const {
 void Upkeep::ReleaseLog() {
   if (log_reserve_follows_store_) {
     storage_->log->LimitReserve(
-        std::max(storage_->machine->logical_bytes(), store::RaftLogOptions().segment_bytes));
+        std::max(storage_->machine->logical_bytes() / 2, store::RaftLogOptions().segment_bytes));
   }
   const auto flushed = storage_->machine->persisted_applied();
   // The node of a standby does not run.
