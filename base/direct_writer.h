@@ -27,12 +27,8 @@ class DirectWriter {
 
   // Returns true if it has written all bytes. They are durable after a sync of the file. After one
   // failure, it does not try again. Requires: `offset` and the size are multiples of kBlockBytes.
-  // It may fail unless the bytes lie in a buffer from BufferFor.
+  // Each thread that calls this keeps a buffer of 2 MiB.
   bool Write(uint64_t offset, std::string_view bytes);
-
-  // Returns a buffer to which `bytes` can be appended for a write at `offset`. The buffer begins
-  // with padding, so that the blocks of the file and of the memory line up.
-  static std::string BufferFor(uint64_t offset, size_t bytes);
 
  private:
   const std::string path_;

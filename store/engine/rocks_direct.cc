@@ -28,11 +28,11 @@ class DirectTable final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
     for (std::string_view rest = data.ToStringView(); !rest.empty();) {
-      const std::string_view part = rest.substr(0, piece_bytes_ - waiting().size());
-      buffer_ += part;
+      const std::string_view part = rest.substr(0, piece_bytes_ - waiting_.size());
+      waiting_ += part;
       rest.remove_prefix(part.size());
-      if (waiting().size() < piece_bytes_) break;
-      if (direct_.Write(written_, waiting())) {
+      if (waiting_.size() < piece_bytes_) break;
+      if (direct_.Write(written_, waiting_)) {
         NoteWritten();
       } else if (IOStatus status = WriteBuffered(options, debug); !status.ok()) {
         return status;
@@ -45,7 +45,7 @@ class DirectTable final : public rocksdb::FSWritableFileOwnerWrapper {
     return Append(data, options, debug);
   }
   uint64_t GetFileSize(const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
-    return written_ + waiting().size();
+    return written_ + waiting_.size();
   }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
     const IOStatus status = WriteBuffered(options, debug);
@@ -60,14 +60,13 @@ class DirectTable final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
-  std::string_view waiting() const { return std::string_view(buffer_).substr(padding_); }
   void NoteWritten() {
-    written_ += waiting().size();
-    buffer_.resize(padding_);
+    written_ += waiting_.size();
+    waiting_.clear();
   }
   // Also tells the wrapped file its size, to which its Close cuts it.
   IOStatus WriteBuffered(const IOOptions& options, IODebugContext* debug) {
-    const IOStatus status = target()->PositionedAppend(waiting(), written_, options, debug);
+    const IOStatus status = target()->PositionedAppend(waiting_, written_, options, debug);
     NoteWritten();
     return status;
   }
@@ -75,8 +74,7 @@ class DirectTable final : public rocksdb::FSWritableFileOwnerWrapper {
   const size_t piece_bytes_;
   base::DirectWriter direct_;
   uint64_t written_ = 0;
-  std::string buffer_ = base::DirectWriter::BufferFor(0, piece_bytes_);
-  const size_t padding_ = buffer_.size();
+  std::string waiting_;
 };
 
 }  // namespace

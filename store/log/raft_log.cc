@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "base/canary.h"
-#include "base/direct_writer.h"
 #include "base/status.h"
 #include "glog/logging.h"
 #include "store/log/raft_log_format.h"
@@ -20,12 +19,12 @@ namespace {
 using raft::EntryRef;
 using raft::Index;
 using raft::LogPosition;
-using raft_log_format::AppendBatch;
 using raft_log_format::Batch;
 using raft_log_format::BatchHeader;
 using raft_log_format::DecodeBatch;
 using raft_log_format::DecodeBatchHeader;
 using raft_log_format::DecodeRecord;
+using raft_log_format::EncodeBatch;
 using raft_log_format::EncodeHeader;
 using raft_log_format::kSectorBytes;
 
@@ -127,9 +126,7 @@ void RaftLog::Append(std::span<const EntryRef> entries) {
     StartSegment(map_.last(), /*anew=*/false);
   }
   const RaftLogSegment& segment = *map_.segments().back();
-  std::string buffer = base::DirectWriter::BufferFor(segment.end, bytes);
-  AppendBatch(segment.generation, next_batch_, previous.term, entries, &buffer);
-  const std::string_view batch = std::string_view(buffer).substr(buffer.size() - bytes);
+  const std::string batch = EncodeBatch(segment.generation, next_batch_, previous.term, entries);
   OrDie(bytes < kDirectBatchBytes ? segment.file->WriteAt(segment.end, batch)
                                   : segment.file->WritePastCache(segment.end, batch));
   unsynced_ = true;

@@ -93,18 +93,21 @@ bool IsNewerHeader(std::string_view bytes) {
          GetNumber<uint32_t>(bytes, 8) > kVersion;
 }
 
-void AppendBatch(uint64_t generation, uint64_t number, raft::Term previous,
-                 std::span<const raft::EntryRef> entries, std::string* out) {
-  const size_t start = out->size();
-  out->resize(start + kBatchHeaderBytes);
-  for (const raft::EntryRef& entry : entries) AppendRecord(generation, *entry, out);
-  const size_t body_bytes = out->size() - start - kBatchHeaderBytes;
+std::string EncodeBatch(uint64_t generation, uint64_t number, raft::Term previous,
+                        std::span<const raft::EntryRef> entries) {
+  size_t body_bytes = 0;
+  for (const raft::EntryRef& entry : entries) {
+    body_bytes += kRecordHeaderBytes + entry->command.size();
+  }
+  std::string out;
+  out.reserve(Padded(kBatchHeaderBytes + body_bytes));
+  out.resize(kBatchHeaderBytes);
+  for (const raft::EntryRef& entry : entries) AppendRecord(generation, *entry, &out);
   const uint32_t body_crc =
-      base::Crc32c(std::string_view(*out).substr(start + kBatchHeaderBytes), Seed(generation));
-  out->resize(start + Padded(kBatchHeaderBytes + body_bytes));
+      base::Crc32c(std::string_view(out).substr(kBatchHeaderBytes), Seed(generation));
+  out.resize(Padded(out.size()));
   // The first sector contains this header and so is never zero.
-  const uint32_t zero_sectors =
-      CountZeroSectors(std::string_view(*out).substr(start + kSectorBytes));
+  const uint32_t zero_sectors = CountZeroSectors(std::string_view(out).substr(kSectorBytes));
 
   std::string header;
   PutNumber(&header, kBatchMagic);
@@ -116,7 +119,8 @@ void AppendBatch(uint64_t generation, uint64_t number, raft::Term previous,
   PutNumber(&header, zero_sectors);
   PutNumber(&header, previous.value());
   SealCrc(generation, 0, &header);
-  out->replace(start, kBatchHeaderBytes, header);
+  out.replace(0, kBatchHeaderBytes, header);
+  return out;
 }
 
 std::optional<BatchHeader> DecodeBatchHeader(uint64_t generation, std::string_view bytes) {

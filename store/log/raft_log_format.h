@@ -67,8 +67,8 @@ std::optional<SegmentHeader> DecodeHeader(std::string_view bytes);
 bool IsNewerHeader(std::string_view bytes);
 
 // Encodes a batch with its padding. `previous` is the term of the entry before the first one.
-void AppendBatch(uint64_t generation, uint64_t number, raft::Term previous,
-                 std::span<const raft::EntryRef> entries, std::string* out);
+std::string EncodeBatch(uint64_t generation, uint64_t number, raft::Term previous,
+                        std::span<const raft::EntryRef> entries);
 
 // A batch header with a valid checksum.
 struct BatchHeader {

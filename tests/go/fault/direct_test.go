@@ -64,7 +64,7 @@ func TestLargeValuesSurviveWithAndWithoutDirectWrites(t *testing.T) {
 	shims := map[string]*Shim{"written": d.withShim(d.Member(0), ""), "refused": d.withShim(d.Member(1), "no-direct")}
 	// Enough for a flush, and for some entries that only the log has.
 	d.putRandom(200)
-	// The fallback is silent, so a wrong alignment would only cost speed.
+	// The fallback is silent, so no other check would notice if each direct write failed.
 	for outcome, shim := range shims {
 		want := []string{outcome + " log\n", outcome + " table\n"}
 		must.Eventually(t, "direct writes are "+outcome, func(context.Context) error {

@@ -9,7 +9,6 @@
 #include <memory>
 #include <string>
 
-#include "base/direct_writer.h"
 #include "base/random.h"
 #include "base/simulated_file.h"
 #include "gtest/gtest.h"
@@ -56,10 +55,7 @@ TEST_P(FileTest, WritesPastTheCacheMixWithOtherWritesAndReads) {
   std::string expected;
   for (int i = 0; i < 100; ++i) {
     const size_t offset = random.Below(expected.size() / 512 + 1) * 512;
-    const size_t size = random.Below(i == 50 ? 3 << 20 : 40 << 10);
-    std::string buffer = DirectWriter::BufferFor(offset, size);
-    buffer.append(size, 'a' + i % 26);
-    const std::string_view bytes = std::string_view(buffer).substr(buffer.size() - size);
+    const std::string bytes(random.Below(i == 50 ? 3 << 20 : 40 << 10), 'a' + i % 26);
     ASSERT_TRUE((i % 3 ? file->WritePastCache(offset, bytes) : file->WriteAt(offset, bytes)).ok());
     expected.replace(offset, bytes.size(), bytes);
     ASSERT_TRUE(file->ReadAt(0, expected.size() + 1).value() == expected) << i;
@@ -70,9 +66,7 @@ TEST_P(FileTest, AWritePastTheCacheDoesNotGoToAnotherFileWithTheSameName) {
   const auto file = files_->Open(Path("a"), true).value();
   ASSERT_TRUE(files_->Rename(Path("a"), Path("b")).ok());
   const auto other = files_->Open(Path("a"), true).value();
-  std::string buffer = DirectWriter::BufferFor(0, 8192);
-  buffer.append(8192, 'x');
-  ASSERT_TRUE(file->WritePastCache(0, std::string_view(buffer).substr(buffer.size() - 8192)).ok());
+  ASSERT_TRUE(file->WritePastCache(0, std::string(8192, 'x')).ok());
   EXPECT_EQ(file->Size().value(), 8192);
   EXPECT_EQ(other->Size().value(), 0);
 }

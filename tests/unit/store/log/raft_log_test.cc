@@ -237,8 +237,8 @@ TEST_F(RaftLogTest, AValueIsNeverReadAsABatch) {
   Open();
   // A value that contains a complete batch, which begins at a sector.
   const EntryRef inner = MakeEntry(9, 9, "inner");
-  std::string forged;
-  raft_log_format::AppendBatch(12345, 99, Term(0), std::vector<EntryRef>{inner}, &forged);
+  const std::string forged =
+      raft_log_format::EncodeBatch(12345, 99, Term(0), std::vector<EntryRef>{inner});
   std::string value(512 - raft_log_format::kBatchHeaderBytes - raft_log_format::kRecordHeaderBytes,
                     'p');
   value += forged;
