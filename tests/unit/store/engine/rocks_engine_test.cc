@@ -15,7 +15,6 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "rocksdb/perf_context.h"
 #include "store/engine/rocks_offline.h"
 #include "store/format/keys.h"
 #include "tests/unit/store/file_damage.h"
@@ -97,21 +96,22 @@ TEST(RocksEngineTest, ManyDeletesFreeTheFilesOfDatumsAndOfTombstones) {
 }
 
 TEST(RocksEngineTest, TheCacheOfBlocksIsEmptiedWhenMostFilesAreGone) {
-  const std::unique_ptr<Engine> engine = Open(Directory("shrinks")).value();
+  const std::string directory = Directory("shrinks");
+  const std::unique_ptr<Engine> engine = Open(directory).value();
   Put(engine.get(), Family::kDatum, "stays", "1");
+  engine->Flush();
+  ASSERT_EQ(ValueOf(*engine, Family::kDatum, "stays"), "1");
+  // From now on, only the cache has a good copy of that block.
+  ASSERT_TRUE(FlipBit(FilesNamed(directory, ".sst").at(0), 0));
   for (int i = 1; i < 10'000; ++i) Put(engine.get(), Family::kRevision, RevisionKey({i, 0}), "x");
   engine->Flush();
-  const auto tidy_and_count_reads = [&] {
+  const auto tidy_and_read = [&] {
     while (engine->TidyStep(UINT64_MAX)) continue;
-    rocksdb::get_perf_context()->Reset();
-    EXPECT_EQ(ValueOf(*engine, Family::kDatum, "stays"), "1");
-    return rocksdb::get_perf_context()->block_read_count;
+    return engine->Get(Family::kDatum, "stays", [](std::string_view) {}).status().code();
   };
-  EXPECT_GT(tidy_and_count_reads(), 0);
-  EXPECT_EQ(tidy_and_count_reads(), 0);
+  EXPECT_EQ(tidy_and_read(), absl::StatusCode::kOk);
   engine->DropKeysBelow(Family::kRevision, RevisionKey({10'000, 0}));
-  EXPECT_GT(tidy_and_count_reads(), 0);
-  EXPECT_EQ(tidy_and_count_reads(), 0);
+  EXPECT_EQ(tidy_and_read(), absl::StatusCode::kDataLoss);
 }
 
 // Some reads begin before the compaction ends, and end after it.
