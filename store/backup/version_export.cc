@@ -12,6 +12,7 @@
 #include "store/backup/key_bucket.h"
 #include "store/backup/origin_bucket.h"
 #include "store/format/key_value.h"
+#include "store/versions/skip_to.h"
 #include "store/versions/values.h"
 
 namespace store {
@@ -116,20 +117,20 @@ absl::Status VersionExport::SortLive() {
 absl::Status VersionExport::SortKept() {
   // The view can be older than the compaction's copies.
   const std::unique_ptr<Cursor> kept = view_.backing->engine->NewCursor(Family::kKept, {});
+  const std::unique_ptr<Cursor> successors = view_.reader->NewCursor(Family::kRevision, {});
+  const std::string begin = RevisionKey({compact_revision_ + 1, 0});
   const std::string end = RevisionKey({view_.numbers.revision + 1, 0});
-  for (kept->Seek(RevisionKey({compact_revision_ + 1, 0})); kept->Valid() && kept->key() < end;
-       kept->Next()) {
+  successors->Seek(begin);
+  for (kept->Seek(begin); kept->Valid() && kept->key() < end; kept->Next()) {
+    RETURN_IF_ERROR(CountSteps(1));
     ASSIGN_OR_RETURN(const Datum datum, DecodeDatum(kept->value()));
-    absl::Status added = CountSteps(1);
-    const auto add = [&](std::string_view successor) {
-      const absl::StatusOr<Change> change = DecodeChange(successor);
-      added = change.status();
-      if (added.ok() && !IsTrimmed(view_.trims(), change->key, DecodeRevision(kept->key().data())))
-        added = AddLive(change->key, datum);
-    };
-    if (added.ok() && datum.mod_revision.main <= compact_revision_)
-      RETURN_IF_ERROR(view_.reader->Get(Family::kRevision, kept->key(), add).status());
-    RETURN_IF_ERROR(added);
+    if (datum.mod_revision.main > compact_revision_) continue;
+    SkipTo(kept->key(), successors.get());
+    RETURN_IF_ERROR(successors->status());
+    if (!successors->Valid() || successors->key() != kept->key()) continue;
+    ASSIGN_OR_RETURN(const Change change, DecodeChange(successors->value()));
+    if (!IsTrimmed(view_.trims(), change.key, DecodeRevision(kept->key().data())))
+      RETURN_IF_ERROR(AddLive(change.key, datum));
   }
   return kept->status();
 }

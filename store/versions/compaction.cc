@@ -13,6 +13,7 @@
 #include "store/format/applied_record.h"
 #include "store/format/datum.h"
 #include "store/index/arena.h"
+#include "store/versions/skip_to.h"
 
 namespace store {
 namespace {
@@ -21,8 +22,6 @@ namespace {
 constexpr size_t kStepBytesMax = 4 << 20;
 // The versions that this many steps find are read in their order, so that each block is read once.
 constexpr size_t kSortedSteps = 64;
-// To pass this many changes costs about as much as a seek.
-constexpr int kPassedMax = 64;
 // An automatic compaction goes back by about ten rounds. Without a note, the scan is only longer.
 constexpr size_t kKeptAfterMax = 64;
 
@@ -126,9 +125,7 @@ absl::Status Compaction::Copy(size_t records_max) {
        ++done, replaced.pop_back()) {
     const Replaced& pair = replaced.back();
     const std::string key = RevisionKey(pair.version);
-    const auto is_before = [&] { return changes->Valid() && changes->key() < key; };
-    for (int passed = 0; done > 0 && passed < kPassedMax && is_before(); ++passed) changes->Next();
-    if (done == 0 || is_before()) changes->Seek(key);
+    done == 0 ? changes->Seek(key) : SkipTo(key, changes.get());
     RETURN_IF_ERROR(changes->status());
     const std::string kept_key = RevisionKey(pair.successor);
     if (changes->Valid() && changes->key() == key) {
