@@ -40,7 +40,8 @@ case $client in
       spring) cp "$here/java/$package/JavaClient.java" $package ;;
       cloud | dubbo) cp "$here/java/$package/Calls.java" $package ;;
     esac
-    javac -proc:none -cp 'jars/*' -d classes $package/*.java >&2
+    # The applications that move from Nacos have frameworks that cannot read newer classes.
+    javac --release 17 -proc:none -cp 'jars/*' -d classes $package/*.java >&2
     # The client keeps its logs and snapshots in the user's home.
     printf '%s\n' java "${options[@]}" -Duser.home=. -cp "$PWD/classes:$PWD/jars/*" \
       "dev.datum.compat.$main"

@@ -36,7 +36,7 @@ async fn keys_and_values(client: &mut Client, key: &str) -> Result<(), Box<dyn E
         .and_then([TxnOp::put(key, "2", None)]);
     assert!(client.txn(txn).await?.succeeded());
 
-    let (_watcher, mut events) = client.watch(format!("{key}/watched"), None).await?;
+    let mut events = client.watch(format!("{key}/watched"), None).await?;
     client.put(format!("{key}/watched"), "new", None).await?;
     loop {
         let message = timeout(LIMIT, events.message())
