@@ -3,7 +3,7 @@
 #
 # keycloak.sh DIRECTORY: unpacks Keycloak there, and runs the tests of single sign-on against it.
 set -euo pipefail
-version=26.4.0
+version=26.7.3
 home=$(realpath -m "$1")
 if [ ! -f "$home/keycloak-$version/complete" ]; then
   mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
