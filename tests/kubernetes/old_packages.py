@@ -14,6 +14,19 @@ import tempfile
 from pathlib import Path
 
 
+def prefer_system_runtime(folder: Path) -> None:
+    """The old scripts accept only Debian's C++ runtime, but the loader may prefer a newer one."""
+    folder.mkdir()
+    listed = subprocess.check_output(["dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1"])
+    for path in map(Path, re.findall(r"(?m)^/.*/lib[\w+]+\.so\.[\d.]+$", listed.decode())):
+        if not path.is_symlink():
+            (folder / ".".join(path.name.split(".")[:3])).symlink_to(path)
+    # The scripts pass no variable but PATH to their commands.
+    (folder / "ldd").write_text(f'#!/bin/sh\nLD_LIBRARY_PATH="{folder}" exec /usr/bin/ldd "$@"\n')
+    (folder / "ldd").chmod(0o755)
+    os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
+
+
 def build(built: Path, output: Path) -> None:
     sys.path[0] = str(built / "source/packaging")
     os.umask(0o022)
@@ -24,14 +37,7 @@ def build(built: Path, output: Path) -> None:
         # Only the list of licences needs these outputs of Bazel, which are not kept.
         for name in ("server-2.params", "datumctl-2.params", "licences"):
             (work / name).touch()
-        # These scripts know only the system's C++ runtime. The loader may prefer a newer one.
-        listed = subprocess.check_output(["dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1"])
-        for path in map(Path, re.findall(r"(?m)^/.*/lib[\w+]+\.so\.[\d.]+$", listed.decode())):
-            (work / "runtime").mkdir(exist_ok=True)
-            link = work / "runtime" / ".".join(path.name.split(".")[:3])
-            if not path.is_symlink():
-                link.symlink_to(path)
-        os.environ["LD_LIBRARY_PATH"] = str(work / "runtime")
+        prefer_system_runtime(work / "runtime")
         release = importlib.import_module("release").Release.of(
             work / "server", work / "datumctl", work / "licences", quick=True)
         (work / "packages").mkdir()
