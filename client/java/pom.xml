@@ -8,7 +8,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.datum</groupId>
   <artifactId>datum-client</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
 
   <properties>
     <!-- Applications on Java 17 use earlier releases, and must be able to upgrade. -->
@@ -258,36 +258,41 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.2.0</version>
+        <configuration>
+          <file>${project.build.directory}/${project.build.finalName}.jar</file>
+        </configuration>
         <executions>
+          <!-- The same jar, without the dependencies of the stubs. -->
           <execution>
-            <!-- The same jar, without the dependencies of the stubs. -->
             <id>config</id>
             <phase>install</phase>
             <goals><goal>install-file</goal></goals>
-            <configuration>
-              <file>${project.build.directory}/${project.build.finalName}.jar</file>
-              <pomFile>${project.build.directory}/config.pom</pomFile>
-            </configuration>
+            <configuration><pomFile>${project.build.directory}/config.pom</pomFile></configuration>
           </execution>
+          <!-- Applications that name an earlier version get this jar. -->
           <execution>
-            <!-- Applications of Datum 0.1 and 0.2 depend on the version 0.1.0. -->
             <id>first-version</id>
             <phase>install</phase>
             <goals><goal>install-file</goal></goals>
-            <configuration>
-              <file>${project.build.directory}/${project.build.finalName}.jar</file>
-              <pomFile>${project.build.directory}/first-version.pom</pomFile>
-            </configuration>
+            <configuration><pomFile>${project.build.directory}/first-version.pom</pomFile></configuration>
           </execution>
           <execution>
-            <!-- Applications that name the version 0.3.0 get this jar. -->
             <id>version-0.3</id>
             <phase>install</phase>
             <goals><goal>install-file</goal></goals>
-            <configuration>
-              <file>${project.build.directory}/${project.build.finalName}.jar</file>
-              <pomFile>${project.build.directory}/version-0.3.pom</pomFile>
-            </configuration>
+            <configuration><pomFile>${project.build.directory}/version-0.3.pom</pomFile></configuration>
+          </execution>
+          <execution>
+            <id>version-0.4</id>
+            <phase>install</phase>
+            <goals><goal>install-file</goal></goals>
+            <configuration><pomFile>${project.build.directory}/version-0.4.pom</pomFile></configuration>
+          </execution>
+          <execution>
+            <id>config-0.4</id>
+            <phase>install</phase>
+            <goals><goal>install-file</goal></goals>
+            <configuration><pomFile>${project.build.directory}/config-0.4.pom</pomFile></configuration>
           </execution>
         </executions>
       </plugin>

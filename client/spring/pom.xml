@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.datum</groupId>
   <artifactId>datum-spring-boot-starter</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
 
   <properties>
     <!-- Applications on Java 17 use earlier releases, and must be able to upgrade. -->
@@ -79,16 +79,22 @@
       <plugin>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.2.0</version>
+        <configuration>
+          <file>${project.build.directory}/${project.build.finalName}.jar</file>
+        </configuration>
         <executions>
+          <!-- Applications that name an earlier version get this jar. -->
           <execution>
-            <!-- Applications that name the version 0.3.0 get this jar. -->
             <id>version-0.3</id>
             <phase>install</phase>
             <goals><goal>install-file</goal></goals>
-            <configuration>
-              <file>${project.build.directory}/${project.build.finalName}.jar</file>
-              <pomFile>${project.build.directory}/version-0.3.pom</pomFile>
-            </configuration>
+            <configuration><pomFile>${project.build.directory}/version-0.3.pom</pomFile></configuration>
+          </execution>
+          <execution>
+            <id>version-0.4</id>
+            <phase>install</phase>
+            <goals><goal>install-file</goal></goals>
+            <configuration><pomFile>${project.build.directory}/version-0.4.pom</pomFile></configuration>
           </execution>
         </executions>
       </plugin>

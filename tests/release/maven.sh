@@ -55,13 +55,15 @@ repositories { mavenCentral(); maven { url = "file://$repository" } }
 tasks.register("jars", Copy) { from configurations.runtimeClasspath, jar; into "gradle" }
 END
 done
-echo 'dependencies { implementation "dev.datum:datum-config:0.4.0" }' >>java/build.gradle
-cat >>spring/build.gradle <<'END'
+# Maven never fetches a released version again, so new jars need the server's new version.
+version=$("$server" --version | sed -n 's/^Datum Version: //p')
+echo "dependencies { implementation 'dev.datum:datum-config:$version' }" >>java/build.gradle
+cat >>spring/build.gradle <<END
 dependencies {
   implementation platform("org.springframework.boot:spring-boot-dependencies:4.2.1")
   implementation "org.springframework.boot:spring-boot-starter-web"
   implementation "org.springframework.boot:spring-boot-starter-validation"
-  implementation "dev.datum:datum-spring-boot-starter:0.4.0"
+  implementation "dev.datum:datum-spring-boot-starter:$version"
 }
 compileJava.options.compilerArgs << "-parameters"
 END

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"datum.dev/tests/applications/projects"
@@ -65,9 +66,13 @@ func TestJavaWorksBesideAnOlderGRPCAndWithoutOne(t *testing.T) {
 
 func TestJavaApplicationsThatNameAnEarlierVersionGetTheSameJars(t *testing.T) {
 	t.Parallel()
-	for _, version := range must.Repetitions([]string{"0.3.0"}, []string{"0.1.0", "0.3.0"}) {
-		projects.Build(t, javaProject(t), `sed "/datum-client/{n;s/>.*</>$VERSION</}" pom.xml >earlier.xml; grep -q ">$VERSION<" earlier.xml
-			mvn -q -f earlier.xml -DoutputDirectory="lib-$VERSION" `+projects.CopyDependencies+`
-			diff -r lib "lib-$VERSION"`, "VERSION="+version)
+	last := []string{"datum-client:0.4.0", "datum-config:0.4.0"}
+	for _, name := range must.Repetitions(last, append(last, "datum-client:0.1.0", "datum-client:0.3.0")) {
+		artifact, version, _ := strings.Cut(name, ":")
+		projects.Build(t, javaProject(t), `sed "/datum-client/{s//$ARTIFACT/;n;s/>.*</>$VERSION</}" pom.xml >earlier.xml; grep -q ">$VERSION<" earlier.xml
+			folder=lib-$ARTIFACT-$VERSION
+			mvn -q -f earlier.xml -DoutputDirectory="$folder" `+projects.CopyDependencies+`
+			cmp lib/datum-* "$folder"/datum-*; [ "$ARTIFACT" != datum-client ] || diff -r lib "$folder"`,
+			"ARTIFACT="+artifact, "VERSION="+version)
 	}
 }

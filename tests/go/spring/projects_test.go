@@ -78,5 +78,8 @@ func TestAnApplicationThatNamesAnEarlierVersionGetsTheSameStarter(t *testing.T) 
 	projects.Build(t, springProject(t), `sed '/datum-spring-boot-starter/{n;s/>.*</>0.3.0</}' pom.xml >earlier.xml
 		mvn -q -f earlier.xml -DoutputDirectory=earlier `+projects.CopyDependencies+`
 		cmp lib/datum-spring* earlier/datum-spring*-0.3.0.jar; cmp lib/datum-config* earlier/datum-client*
-		ls earlier/grpc-stub* earlier/grpc-netty-shaded*; [ -z "$(find lib -name 'grpc*')" ]`)
+		ls earlier/grpc-stub* earlier/grpc-netty-shaded*; [ -z "$(find lib -name 'grpc*')" ]
+		sed -i 's/>0.3.0</>0.4.0</' earlier.xml
+		mvn -q -f earlier.xml -DoutputDirectory=last `+projects.CopyDependencies+`
+		diff -r lib last`)
 }
