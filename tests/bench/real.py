@@ -50,7 +50,8 @@ def make_certificates(directory: str) -> None:
     new = ["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt",
            "ec_paramgen_curve:P-256"]
     for command in (
-            ["-subj", "/CN=ca", "-keyout", "ca-key.pem", "-out", "ca.pem"],
+            ["-subj", "/CN=ca", "-keyout", "ca-key.pem", "-out", "ca.pem",
+             "-addext", "keyUsage=keyCertSign"],
             ["-subj", "/O=bench", "-keyout", "key.pem", "-out", "cert.pem", "-CA", "ca.pem",
              "-CAkey", "ca-key.pem", "-addext", "subjectAltName=IP:127.0.0.1",
              "-addext", "basicConstraints=CA:FALSE"]):

@@ -17,7 +17,7 @@ class Authority:
         if not home.exists():
             home.mkdir(parents=True)
             run(*NEW, "-subj", f"/CN={home.name}", "-keyout", "ca.key", "-out", "ca.crt",
-                directory=home)
+                "-addext", "keyUsage=keyCertSign", directory=home)
 
     def issue(self, names: Sequence[str], usages: Sequence[str] = ("serverAuth",)) -> Path:
         """Returns a directory with tls.crt, tls.key and ca.crt."""

@@ -21,6 +21,9 @@ class ThreeHostsTest(unittest.TestCase):
         run("env", f"HOME={home}", *BASH, THREE_HOSTS.commands("2. Make the certificates")
             + THREE_HOSTS.commands("3. Write the configuration"), directory=home)
         setup = home / "datum-setup"
+        # Python's clients verify this strictly.
+        run("openssl", "verify", "-x509_strict", "-CAfile", "client-ca.crt", "n1/server.crt",
+            directory=setup)
         network = Network(self)
         hosts = [Machine(self, network.host(number)) for number in (1, 2, 3)]
         for number, host in enumerate(hosts, 1):
