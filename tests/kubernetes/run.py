@@ -79,9 +79,9 @@ def main() -> int:
     work = Path(tempfile.mkdtemp(prefix="datum-kubernetes-"))
     print(f"The logs are in {work}. They stay after a failure.")
     # The user's proxies, clusters and credentials must not count.
-    path = os.environ["PATH"]
+    paths = {name: os.environ[name] for name in ("PATH", "PYTHONPATH")}
     os.environ.clear()
-    os.environ.update(PATH=path, HOME=str(work), KUBECONFIG=os.devnull)
+    os.environ.update(paths, HOME=str(work), KUBECONFIG=os.devnull)
     os.umask(0o022)
     with closing(World(work, options.packages, options.old_packages, options.definition,
                        options.feature_gates)) as world:
