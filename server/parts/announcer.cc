@@ -2,6 +2,7 @@
 
 #include "server/parts/announcer.h"
 
+#include <termios.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -35,6 +36,10 @@ std::string CountOfKeys(const store::KvMachine& machine) {
     return absl::StrCat("about ", estimate);
   return absl::StrCat(counted.count());
 }
+
+// `docker run -t` and test harnesses make a terminal for the server alone, and parse each line. A
+// person's terminal belongs to the session of a shell.
+bool IsReadByPerson() { return isatty(STDERR_FILENO) == 1 && tcgetsid(STDERR_FILENO) != getpid(); }
 
 }  // namespace
 
@@ -95,7 +100,7 @@ void Announcer::ReportReady() {
   // Scripts that were written for etcd wait for one of these two lines.
   LOG(INFO) << "serving client traffic urls="
             << absl::StrJoin(member_->config.listen_client_urls, ",");
-  if (isatty(STDERR_FILENO) == 1) {
+  if (IsReadByPerson()) {
     std::string greetings;
     for (const auto& feature : *features_) greetings += feature->Greeting();
     SayOnStderr(absl::StrCat("\nMember ", base::Printable(config.name), " is ready.",

@@ -4,6 +4,7 @@
 package newcomer
 
 import (
+	"encoding/json"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -39,7 +40,7 @@ func TestAStartAtATerminalSaysWhichStoreItServes(t *testing.T) {
 	home, ports := t.TempDir(), onFreePorts(t, "CLIENT", "PEER")
 	line := launcher.ServerBinary() + ports.Replace(" --listen-client-urls=http://CLIENT --listen-peer-urls=http://PEER")
 	for _, want := range []struct{ logged, shown, keys string }{{"a new store", "new", "0"}, {"an existing store", "existing", "1"}} {
-		server := rig.Run(t, home, "script -qfec 'echo pid $$; exec "+line+"' /dev/null", nil)
+		server := rig.Run(t, home, "script -qfec '"+line+" & echo pid $!; wait $!' /dev/null", nil)
 		server.Await(want.logged)
 		server.Await("Store:    " + want.shown + ", in " + filepath.Join(home, "default.datum"))
 		server.Await("Keys:     " + want.keys)
@@ -47,6 +48,21 @@ func TestAStartAtATerminalSaysWhichStoreItServes(t *testing.T) {
 		rig.Shell(t, home, launcher.DatumctlBinary()+ports.Replace(" --endpoints=CLIENT --command-timeout=60s put a 1"))
 		rig.Shell(t, home, "kill "+regexp.MustCompile(`pid (\d+)`).FindStringSubmatch(server.Printed())[1])
 		must.Succeed(t, server.Command.Wait())
+	}
+}
+
+func TestAProgramThatReadsTheLogFromItsOwnTerminalGetsOnlyJSON(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	flags := onFreePorts(t, "CLIENT", "PEER").Replace(" --listen-client-urls=http://CLIENT --listen-peer-urls=http://PEER")
+	server := rig.Run(t, home, "script -qfec 'echo $$ >pid; exec "+launcher.ServerBinary()+flags+"' /dev/null", nil)
+	server.Await("serving client traffic")
+	rig.Shell(t, home, "kill $(cat pid)")
+	must.Succeed(t, server.Command.Wait())
+	for line := range strings.Lines(server.Printed()) {
+		if !json.Valid([]byte(line)) {
+			t.Errorf("the log has the line %q", line)
+		}
 	}
 }
 
