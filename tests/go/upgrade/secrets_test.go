@@ -30,6 +30,9 @@ func TestRecipientsNeedTheNewFormatAndOlderReleasesRefuseTheirBackup(t *testing.
 	m.replace(m.Member(0), m.new)
 	must.Succeed(t, m.new.Raise("root", m.Members))
 	must.Return[string](t)(m.new.Run("root", m.Member(0), policy...))
+	if m.oldFormat == 1 {
+		return // 0.1 drops all policies of a backup, as etcd does (docs/adr/0011-formats.md).
+	}
 	backup := t.TempDir() + "/backup.db"
 	must.Return[string](t)(m.new.Run("root", m.Member(0), "snapshot", "save", backup))
 	if output, err := m.old.Run("root", m.Member(0), "snapshot", "restore", backup, "--data-dir="+t.TempDir()+"/data"); !refuses(output, err, "has format 8") {
