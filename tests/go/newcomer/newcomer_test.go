@@ -4,9 +4,9 @@
 package newcomer
 
 import (
-	"encoding/json"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
