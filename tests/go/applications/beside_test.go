@@ -66,8 +66,8 @@ func TestJavaWorksBesideAnOlderGRPCAndWithoutOne(t *testing.T) {
 
 func TestJavaApplicationsThatNameAnEarlierVersionGetTheSameJars(t *testing.T) {
 	t.Parallel()
-	last := []string{"datum-client:0.4.0", "datum-config:0.4.0"}
-	for _, name := range must.Repetitions(last, append(last, "datum-client:0.1.0", "datum-client:0.3.0")) {
+	usual := []string{"datum-client:0.3.0", "datum-client:0.4.0", "datum-config:0.4.0"}
+	for _, name := range must.Repetitions(usual, append(usual, "datum-client:0.1.0")) {
 		artifact, version, _ := strings.Cut(name, ":")
 		projects.Build(t, javaProject(t), `sed "/datum-client/{s//$ARTIFACT/;n;s/>.*</>$VERSION</}" pom.xml >earlier.xml; grep -q ">$VERSION<" earlier.xml
 			folder=lib-$ARTIFACT-$VERSION

@@ -15,15 +15,15 @@ func TestRecipientsNeedTheNewFormatAndOlderReleasesRefuseTheirBackup(t *testing.
 	if m.oldFormat >= 8 {
 		t.Skip("the old release knows recipients")
 	}
-	// Releases without policies refuse too, but in other words.
 	const formatOfPolicies = 6
-	refuses := func(output string, err error, why string) bool {
-		return err != nil && (m.oldFormat < formatOfPolicies || strings.Contains(output+err.Error(), why))
-	}
 	// With the approval, an old member would take the policy and drop its recipients.
 	policy := []string{"policy", "set", "/secrets/", "--approvals=1", "--recipients-file=" + keys + "all.pub"}
 	for _, member := range m.Members {
-		if output, err := m.new.Run("root", member, policy...); !refuses(output, err, "recipients need format 8") {
+		why := "recipients need format 8"
+		if m.isOld(member) && m.oldFormat < formatOfPolicies {
+			why = "unknown service datum.policy.Policies"
+		}
+		if output, err := m.new.Run("root", member, policy...); err == nil || !strings.Contains(output+err.Error(), why) {
 			t.Fatal(member.Name, output, err)
 		}
 	}
@@ -35,7 +35,7 @@ func TestRecipientsNeedTheNewFormatAndOlderReleasesRefuseTheirBackup(t *testing.
 	}
 	backup := t.TempDir() + "/backup.db"
 	must.Return[string](t)(m.new.Run("root", m.Member(0), "snapshot", "save", backup))
-	if output, err := m.old.Run("root", m.Member(0), "snapshot", "restore", backup, "--data-dir="+t.TempDir()+"/data"); !refuses(output, err, "has format 8") {
+	if output, err := m.old.Run("root", m.Member(0), "snapshot", "restore", backup, "--data-dir="+t.TempDir()+"/data"); err == nil || !strings.Contains(output+err.Error(), "has format 8") {
 		t.Fatal("the old release does not refuse the backup:", output, err)
 	}
 }
