@@ -3,6 +3,7 @@
 package latency
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -133,7 +134,8 @@ func TestALargeApplyOnASlowLinkCausesNoElection(t *testing.T) {
 		if !useAllTimers(t, member) {
 			continue
 		}
-		before, err := member.ClientFor(t).Status(must.Context(t), member.Endpoint())
+		client := member.ClientFor(t)
+		before, err := client.Status(must.Context(t), member.Endpoint())
 		must.Succeed(t, err)
 		response, err := http.Post(member.ClientURL+"/datum/v1/apply", "application/json",
 			strings.NewReader(`{"edits":[`+strings.Join(edits, ",")+"]}"))
@@ -141,9 +143,22 @@ func TestALargeApplyOnASlowLinkCausesNoElection(t *testing.T) {
 		defer response.Body.Close()
 		answer, err := io.ReadAll(response.Body)
 		must.Succeed(t, err)
-		if !strings.Contains(string(answer), fmt.Sprintf(`"raft_term":"%d"`, before.RaftTerm)) {
-			t.Fatalf("%s, want term %d", answer, before.RaftTerm)
+		// On a busy machine the relay is slower than its link. The entry must still arrive.
+		if response.StatusCode != http.StatusOK && !strings.Contains(string(answer), `request timed out"`) {
+			t.Fatal(string(answer))
 		}
+		must.Eventually(t, "the keys of the apply", func(ctx context.Context) error {
+			got, err := client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+			switch {
+			case err != nil:
+				return err
+			case got.Header.RaftTerm != before.RaftTerm:
+				return fmt.Errorf("term %d follows term %d", got.Header.RaftTerm, before.RaftTerm)
+			case got.Count != int64(len(edits))+1: // useAllTimers has written one key
+				return must.NotYet("there are %d", got.Count)
+			}
+			return nil
+		})
 		return
 	}
 	t.Fatal("no member leads")

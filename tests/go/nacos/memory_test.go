@@ -57,8 +57,8 @@ func readPoll(connection net.Conn) ([]Config, error) {
 	return ParsePoll(string(body))
 }
 
+// This test runs alone. Beside others, the first poll could time out before the last one is sent.
 func TestParkedPollsNeedLittleMemory(t *testing.T) {
-	t.Parallel()
 	const polls, configs, bytesMax = 5000, 200, 48 << 10
 	member := Start(t, 1, "--memory-bytes=4294967296").Member(0)
 	client := HTTP{Address: member.NacosAddress}
