@@ -30,6 +30,11 @@
 #include "store/engine/rocks_tidy.h"
 #include "store/engine/write_gate.h"
 
+// From RocksDB 8 on, cache.h only declares the class Cache.
+#if __has_include("rocksdb/advanced_cache.h")
+#include "rocksdb/advanced_cache.h"
+#endif
+
 namespace store {
 namespace {
 
