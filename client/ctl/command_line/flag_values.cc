@@ -76,12 +76,8 @@ std::vector<std::string> WithFlagsBehindCommand(const CLI::App& app,
 }
 
 bool IsTruthValue(const std::string& text) {
-  try {
-    CLI::detail::to_flag_value(text);
-    return true;
-  } catch (const std::exception&) {
-    return false;
-  }
+  bool truth = false;
+  return CLI::detail::lexical_cast(text, truth);
 }
 
 // Commands take a prefix as `--prefix P`, as a key with the switch --prefix, or as an argument.
