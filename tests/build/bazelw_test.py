@@ -99,12 +99,15 @@ class BazelwTest(unittest.TestCase):
         self.program("from_conda.py", "exit 5")
         shutil.copy(self.work / "bin/from_conda.py", self.root / "tools/setup")
         self.assertIn("PATH has no node 26", self.bazelw("build", code=5))
-        self.program("from_conda.py", """mkdir -p "$1/bin"; cp ~/bin/node "$1/bin"
+        self.program("from_conda.py", """mkdir -p "$1"/{bin,ssl}; cp ~/bin/node "$1/bin"
+            touch "$1/ssl/cacert.pem"
             sed -i s/v9.11.2/v26.3.0/ "$1/bin/node" """)
         shutil.copy(self.work / "bin/from_conda.py", self.root / "tools/setup")
         for downloads in (1, 0):
             self.assertIn("v26.3.0", self.bazelw("build"))
             self.assertEqual(len(self.calls("from_conda.py")), downloads)
+        (cas,) = self.work.glob(".cache/**/cacert.pem")
+        self.assertTrue(cas.samefile("/etc/ssl/certs/ca-certificates.crt"))
 
     def test_a_wrong_version_is_named_and_nothing_is_installed(self):
         for version in ("6.11.4-3", "8.3.2-1", "10.4.2-1"):
