@@ -21,7 +21,7 @@ func (d *damaged) putLarge(n int) {
 	client, err := launcher.Connect(d.Endpoints()...)
 	must.Succeed(d.t, err)
 	defer client.Close()
-	ctx := within(d.t, 2*time.Minute)
+	ctx := must.Context(d.t)
 	random := rand.NewChaCha8([32]byte{7})
 	value := make([]byte, 1_300_000)
 	for i := 0; i < n; i++ {
@@ -67,7 +67,7 @@ func (d *damaged) putBeside() func() int {
 // lostItsBeginning waits until the member has deleted the first segment of its log.
 func (d *damaged) lostItsBeginning(member *launcher.Member) {
 	d.t.Helper()
-	ctx := within(d.t, 30*time.Second)
+	ctx := must.Context(d.t)
 	first := filepath.Join(member.DataDir(), "log", "0000000000000001.log")
 	must.Succeed(d.t, untilDone(ctx, func(context.Context) error {
 		names, err := filepath.Glob(first)
@@ -99,7 +99,7 @@ func TestAFollowerThatNeedsReleasedEntriesGetsASnapshot(t *testing.T) {
 	must.Succeed(d.t, away.Restart())
 	d.said(away, `snapshot transfer started files=\d+`)
 	d.said(away, `snapshot received index=\d+`)
-	must.Succeed(d.t, level(within(t, wholeWithin), d.Cluster))
+	must.Succeed(d.t, level(must.Context(t), d.Cluster))
 	if n := writtenBeside(); n < 20 {
 		t.Errorf("only %d writes were acknowledged meanwhile", n)
 	}

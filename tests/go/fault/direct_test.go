@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"datum.dev/tests/launcher"
 	"datum.dev/tests/must"
@@ -30,7 +29,7 @@ func (d *damaged) putRandom(n int) {
 		number := len(d.promised)
 		key, value := fmt.Sprint("large", number), make([]byte, largeBytes+number)
 		_, _ = rand.NewChaCha8([32]byte{byte(number)}).Read(value)
-		must.Succeed(d.t, untilDone(within(d.t, time.Minute), func(ctx context.Context) error {
+		must.Succeed(d.t, untilDone(must.Context(d.t), func(ctx context.Context) error {
 			_, err := client.Put(ctx, key, string(value))
 			return err
 		}))

@@ -44,7 +44,7 @@ func onDisks(t *testing.T, flags ...string) (*damaged, *Rig) {
 
 func (d *damaged) leader() *launcher.Member {
 	d.t.Helper()
-	leader, err := d.Leader(within(d.t, time.Minute))
+	leader, err := d.Leader(must.Context(d.t))
 	must.Succeed(d.t, err)
 	return leader
 }
@@ -61,7 +61,7 @@ func TestAFullDisk(t *testing.T) {
 	client, err := launcher.Connect(d.Endpoints()...)
 	must.Succeed(d.t, err)
 	defer client.Close()
-	ctx := within(t, wholeWithin)
+	ctx := must.Context(t)
 	for range 100 {
 		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "taken", "while one disk is full"))
 	}
@@ -105,7 +105,7 @@ func TestTheAlarmOfAMemberThatHasSteppedBackIsCleared(t *testing.T) {
 	must.Succeed(d.t, rig.disks[slices.Index(d.Members, full)].Fill(0))
 	d.said(full, `NOSPACE alarm raised`)
 	must.Succeed(d.t, absent.Restart())
-	must.Succeed(d.t, untilDone(within(t, wholeWithin), func(ctx context.Context) error {
+	must.Succeed(d.t, untilDone(must.Context(t), func(ctx context.Context) error {
 		_, err := absent.ClientFor(t).Put(ctx, "key", "value")
 		return err
 	}))
@@ -117,7 +117,7 @@ func TestAFullMemberThatHasMissedMuchStaysBack(t *testing.T) {
 	full := d.follower()
 	must.Succeed(t, rig.disks[slices.Index(d.Members, full)].Fill(0))
 	d.said(full, `member steps back`)
-	ctx, leader := within(t, wholeWithin), d.leader()
+	ctx, leader := must.Context(t), d.leader()
 	client := leader.ClientFor(t)
 	for range 140 { // more than the two segments that the log has ready
 		must.Return[*clientv3.PutResponse](t)(client.Put(ctx, "large", strings.Repeat("x", 1<<20)))
@@ -133,7 +133,7 @@ func TestAFullMemberThatHasMissedMuchStaysBack(t *testing.T) {
 		}
 	}
 	must.Succeed(t, leader.Restart())
-	must.Succeed(t, untilDone(within(t, wholeWithin), func(ctx context.Context) error {
+	must.Succeed(t, untilDone(must.Context(t), func(ctx context.Context) error {
 		_, err := leader.ClientFor(t).Put(ctx, "key", "value")
 		return err
 	}))
@@ -210,7 +210,7 @@ func TestAFullDiskAcrossARestart(t *testing.T) {
 	number := slices.Index(d.Members, member)
 	must.Succeed(d.t, rig.disks[number].Fill(0))
 	d.said(member, `NOSPACE alarm raised`)
-	ctx := within(t, wholeWithin)
+	ctx := must.Context(t)
 	client, err := launcher.Connect(d.Endpoints()...)
 	must.Succeed(d.t, err)
 	defer client.Close()

@@ -121,9 +121,7 @@ func hashKV(ctx context.Context, member *launcher.Member, revision int64,
 		return err
 	}
 	defer client.Close()
-	attempt, cancel := context.WithTimeout(ctx, launcher.Stretch(10*time.Second))
-	defer cancel()
-	answer, err := client.HashKV(attempt, member.Endpoint(), revision)
+	answer, err := client.HashKV(ctx, member.Endpoint(), revision)
 	if status.Code(err) == codes.Unimplemented {
 		return nil
 	}

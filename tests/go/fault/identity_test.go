@@ -119,12 +119,12 @@ func (d *damaged) wipedBeforeItVotes(rig *Rig, member *launcher.Member) {
 		must.Succeed(d.t, member.Launch())
 		d.said(member, `data loaded`)
 		must.Succeed(d.t, member.Kill9())
-		registered, err := rig.Registered(within(d.t, 30*time.Second), member)
+		registered, err := rig.Registered(must.Context(d.t), member)
 		must.Succeed(d.t, err)
 		if catchesUp(registered) {
 			must.Succeed(d.t, member.Wipe())
 			must.Succeed(d.t, member.Restart())
-			must.Succeed(d.t, rig.WaitVoters(within(d.t, time.Minute), d.Members))
+			must.Succeed(d.t, rig.WaitVoters(must.Context(d.t), d.Members))
 			d.whole()
 			return
 		}
@@ -160,7 +160,7 @@ func TestAMemberWipedBeforeItVotesVotesInTheEnd(t *testing.T) {
 	d.put(20)
 	member, err := d.Extend(launcher.Place{})
 	must.Succeed(d.t, err)
-	must.Succeed(d.t, addMember(within(t, time.Minute), rig, member, addAndLoseTheResponse))
+	must.Succeed(d.t, addMember(must.Context(t), rig, member, addAndLoseTheResponse))
 	d.wipedBeforeItVotes(rig, member)
 }
 
@@ -187,7 +187,7 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	t.Parallel()
 	d := startDamaged(t)
 	d.put(1)
-	leader, err := d.Leader(within(t, time.Minute))
+	leader, err := d.Leader(must.Context(t))
 	must.Succeed(d.t, err)
 	dead := d.follower()
 	client, err := launcher.Connect(leader.Endpoint())
@@ -197,7 +197,7 @@ func TestSigtermEndsTheProcessDuringAFailingTransfer(t *testing.T) {
 	must.Succeed(d.t, err)
 	must.Succeed(d.t, dead.Kill9())
 	asked := make(chan error, 1)
-	asking, giveUp := context.WithCancel(within(t, time.Minute))
+	asking, giveUp := context.WithCancel(must.Context(t))
 	defer giveUp()
 	go func() {
 		_, err := client.MoveLeader(asking, status.Header.MemberId)
@@ -219,8 +219,8 @@ func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
 	member, err := d.Extend(launcher.Place{})
 	must.Succeed(d.t, err)
 	rig := &Rig{Cluster: d.Cluster}
-	must.Succeed(d.t, addMember(within(t, time.Minute), rig, member, (*clientv3.Client).MemberAdd))
-	added, err := rig.Registered(within(t, time.Minute), member)
+	must.Succeed(d.t, addMember(must.Context(t), rig, member, (*clientv3.Client).MemberAdd))
+	added, err := rig.Registered(must.Context(t), member)
 	must.Succeed(d.t, err)
 	if added == nil || added.IsLearner || !catchesUp(added) {
 		t.Errorf("the new member is added as %v", added)
@@ -239,7 +239,7 @@ func TestClientsSeeANewVoterAsAVoterWhileItCatchesUp(t *testing.T) {
 	if status.IsLearner {
 		t.Error("the status of the new member says that it is a learner")
 	}
-	must.Succeed(d.t, rig.WaitVoters(within(t, time.Minute), d.Members))
+	must.Succeed(d.t, rig.WaitVoters(must.Context(t), d.Members))
 }
 
 // Nothing reads the server's log, and the pipe is full from the start. The server must still serve.
@@ -282,7 +282,7 @@ func TestAServerWhoseLogIsNotReadStillServes(t *testing.T) {
 	}
 	defer client.Close()
 	for _, key := range []string{"a", "b"} {
-		err := untilDone(within(t, 20*time.Second), func(ctx context.Context) error {
+		err := untilDone(must.Context(t), func(ctx context.Context) error {
 			if _, err := client.Put(ctx, key, "1"); err != nil {
 				return err
 			}

@@ -32,6 +32,7 @@ func startDamaged(t *testing.T, flags ...string) *damaged {
 	return &damaged{Cluster: launcher.ForTest(t, 3, flags...), t: t, promised: map[string]string{}}
 }
 
+// within is for a limit that is part of the test. A mere wait takes must.Context.
 func within(t *testing.T, after time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), after)
 	t.Cleanup(cancel)
@@ -48,7 +49,7 @@ func (d *damaged) put(n int) {
 	defer client.Close()
 	// Each test writes its first keys before its fault.
 	disturbed := len(d.promised) > 0 || d.Disturbed()
-	ctx := within(d.t, time.Minute)
+	ctx := must.Context(d.t)
 	for i := 0; i < n; i++ {
 		key := fmt.Sprintf("key%06d", len(d.promised))
 		value := fmt.Sprintf("the value of %s is %08x", key, rand.Uint32())
@@ -70,7 +71,7 @@ func (d *damaged) put(n int) {
 
 func (d *damaged) follower() *launcher.Member {
 	d.t.Helper()
-	follower, err := d.Follower(within(d.t, time.Minute))
+	follower, err := d.Follower(must.Context(d.t))
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -80,7 +81,7 @@ func (d *damaged) follower() *launcher.Member {
 // said waits until the log of the member's current process has a line that matches.
 func (d *damaged) said(member *launcher.Member, pattern string) {
 	d.t.Helper()
-	ctx := within(d.t, 30*time.Second)
+	ctx := must.Context(d.t)
 	expression := regexp.MustCompile(pattern)
 	for {
 		if line := expression.FindString(member.LogOfThisProcess()); line != "" {
@@ -100,7 +101,7 @@ func (d *damaged) whole() {
 	d.t.Helper()
 	began := time.Now()
 	held := map[string]int{}
-	_, err := CheckEqual(within(d.t, wholeWithin), d.Cluster, func(_, key, value string) {
+	_, err := CheckEqual(must.Context(d.t), d.Cluster, func(_, key, value string) {
 		if d.promised[key] == value {
 			held[key]++
 		}
@@ -254,7 +255,7 @@ func TestALostMetaAndItsCopy(t *testing.T) {
 	member := d.follower()
 	d.harm(member, (*launcher.Member).Kill9, func() { d.lose(member, "meta", "meta-copy") })
 	d.said(member, "joins its cluster as a new member")
-	must.Succeed(d.t, (&Rig{Cluster: d.Cluster}).WaitVoters(within(t, time.Minute), d.Members))
+	must.Succeed(d.t, (&Rig{Cluster: d.Cluster}).WaitVoters(must.Context(t), d.Members))
 	d.whole()
 }
 
@@ -281,7 +282,7 @@ func TestAFlippedByteInTheState(t *testing.T) {
 	client, err := launcher.Connect(member.Endpoint())
 	must.Succeed(d.t, err)
 	defer client.Close()
-	ctx := within(t, wholeWithin)
+	ctx := must.Context(t)
 	refused := 0
 	for {
 		attempt, cancel := context.WithTimeout(ctx, time.Second)

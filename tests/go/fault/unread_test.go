@@ -46,7 +46,7 @@ func newStarer(t *testing.T, member *launcher.Member) *starer {
 
 func (s *starer) begin(method string, request proto.Message) grpc.ClientStream {
 	s.t.Helper()
-	stream, err := s.connection.NewStream(within(s.t, 2*time.Minute),
+	stream, err := s.connection.NewStream(must.Context(s.t),
 		&grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if err == nil {
 		err = stream.SendMsg(request)
@@ -185,7 +185,7 @@ func TestAWatchStreamThatIsNeverRead(t *testing.T) {
 // with many long keys.
 func manyLeases(t *testing.T, client *clientv3.Client) int64 {
 	t.Helper()
-	ctx := within(t, time.Minute)
+	ctx := must.Context(t)
 	const hands, each = 32, 180
 	granted := make(chan error, hands)
 	for range hands {
