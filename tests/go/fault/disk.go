@@ -3,6 +3,7 @@
 package fault
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"datum.dev/tests/must"
 )
 
 // Disk is a file system in an image file. The loop device bypasses the page cache. So the image
@@ -145,6 +148,23 @@ func (d *Disk) WaitForSpare() error {
 		}
 	}
 	return fmt.Errorf("no spare log segment on %s", d.Path)
+}
+
+// WaitForRest waits until the free space has not changed for three seconds. After large writes, a
+// member rewrites files for a while, and it ends if Fill takes the room that it has counted on.
+func (d *Disk) WaitForRest(ctx context.Context) error {
+	var before int64
+	var since time.Time
+	return must.Poll(ctx, func(context.Context) error {
+		free, err := d.Free()
+		if free != before {
+			before, since = free, time.Now()
+		}
+		if err == nil && time.Since(since) < 3*time.Second {
+			return must.NotYet("the free space of %s still changes", d.Path)
+		}
+		return err
+	})
 }
 
 // Fill writes a file that leaves about `free` bytes on the disk. It does not take the reserve that a

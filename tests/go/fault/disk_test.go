@@ -169,6 +169,9 @@ func TestDeletesFreeANearlyFullDiskAndDoNotFillIt(t *testing.T) {
 	_, err = client.Compact(ctx, revision, clientv3.WithCompactPhysical())
 	must.Succeed(d.t, err)
 	for _, disk := range rig.disks[:len(d.Members)] {
+		must.Succeed(d.t, disk.WaitForRest(ctx))
+	}
+	for _, disk := range rig.disks[:len(d.Members)] {
 		must.Succeed(d.t, disk.Fill(20<<20))
 	}
 	if _, err := client.Delete(ctx, "small/", clientv3.WithPrefix()); err == nil ||

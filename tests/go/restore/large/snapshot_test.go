@@ -112,6 +112,7 @@ func TestALearnerWithoutRoomForTwoStatesCatchesUpAndRaisesNoAlarm(t *testing.T) 
 
 	must.Succeed(t, disk.WaitForSpare())
 	must.Succeed(t, disk.Empty())
+	must.Succeed(t, disk.WaitForRest(must.Context(t)))
 	must.Succeed(t, disk.Fill(10<<20))
 	learner.AwaitLog(t, "disk nearly full")
 	for range 50 {
