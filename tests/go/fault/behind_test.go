@@ -37,10 +37,10 @@ func (d *damaged) putLarge(n int) {
 
 // putBeside writes new keys in the background. The returned function stops it, and returns the
 // number of acknowledged writes.
-func (d *damaged) putBeside() func() int {
+func (d *damaged) putBeside(until context.Context) func() int {
 	client, err := launcher.Connect(d.Endpoints()...)
 	must.Succeed(d.t, err)
-	ctx, stop := context.WithCancel(within(d.t, time.Minute))
+	ctx, stop := context.WithCancel(until)
 	acknowledged := make(chan []string, 1)
 	go func() {
 		defer client.Close()
@@ -94,12 +94,13 @@ func TestAFollowerThatNeedsReleasedEntriesGetsASnapshot(t *testing.T) {
 			d.lostItsBeginning(member)
 		}
 	}
-	writtenBeside := d.putBeside()
+	writing := within(t, time.Minute) // the follower must catch up before the writes end
+	writtenBeside := d.putBeside(writing)
 	d.put(20)
 	must.Succeed(d.t, away.Restart())
 	d.said(away, `snapshot transfer started files=\d+`)
 	d.said(away, `snapshot received index=\d+`)
-	must.Succeed(d.t, level(must.Context(t), d.Cluster))
+	must.Succeed(d.t, level(writing, d.Cluster))
 	if n := writtenBeside(); n < 20 {
 		t.Errorf("only %d writes were acknowledged meanwhile", n)
 	}
