@@ -81,19 +81,7 @@ func (d *damaged) follower() *launcher.Member {
 // said waits until the log of the member's current process has a line that matches.
 func (d *damaged) said(member *launcher.Member, pattern string) {
 	d.t.Helper()
-	ctx := must.Context(d.t)
-	expression := regexp.MustCompile(pattern)
-	for {
-		if line := expression.FindString(member.LogOfThisProcess()); line != "" {
-			d.t.Logf("%s says: %s", member.Name, line)
-			return
-		}
-		select {
-		case <-ctx.Done():
-			d.t.Fatalf("%s does not say %q:\n%s", member.Name, pattern, member.LogTail(40))
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+	d.t.Logf("%s says: %s", member.Name, member.AwaitMatch(d.t, pattern)[0])
 }
 
 // whole checks that all members are equal and have all acknowledged writes, within 30 s.
