@@ -156,7 +156,12 @@ func startOnce(options Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	if err := cluster.RestartAll(); err != nil {
+	raises := cluster.raisesItsFormat()
+	err = cluster.RestartAll()
+	if err == nil && raises {
+		err = cluster.awaitNewestFormat()
+	}
+	if err != nil {
 		cluster.Close()
 		return nil, err
 	}

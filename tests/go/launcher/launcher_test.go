@@ -4,6 +4,7 @@ package launcher
 
 import (
 	"context"
+	"fmt"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"os"
 	"testing"
@@ -110,5 +111,20 @@ func TestAServerThatCannotStartSaysWhy(t *testing.T) {
 	}
 	if err := cluster.Member(0).WaitReady(20 * time.Second); err == nil {
 		t.Fatal("a server with a wrong flag was ready")
+	}
+}
+
+func TestAllMembersHaveTheNewestFormatAlsoIfOneComesLate(t *testing.T) {
+	late := Place{Prefix: []string{"sh", "-c", `sleep 3; exec "$@"`, "sh"}}
+	cluster := ForTestWith(t, Options{Members: 3, Places: []Place{{}, {}, late}, SlowDisks: true,
+		Prepare: func(c *Cluster, _ *Member) error {
+			time.AfterFunc(2500*time.Millisecond, func() { c.Member(0).Disk.Delay(500 * time.Millisecond) })
+			return nil
+		}})
+	for _, member := range cluster.Members {
+		format, err := member.Metric("datum_cluster_format")
+		if want := newestFormat.FindStringSubmatch(member.LogOfThisProcess())[1]; fmt.Sprint(format) != want {
+			t.Errorf("%s has format %v instead of %s: %v", member.Name, format, want, err)
+		}
 	}
 }

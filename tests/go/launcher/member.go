@@ -186,6 +186,10 @@ func (m *Member) Launch(extraFlags ...string) error {
 
 // WaitReady waits until the server logs that it serves.
 func (m *Member) WaitReady(timeout time.Duration) error {
+	return m.waitForLine(readyLine, "ready", timeout)
+}
+
+func (m *Member) waitForLine(line, state string, timeout time.Duration) error {
 	m.mutex.Lock()
 	ended, start := m.ended, m.logStart
 	m.mutex.Unlock()
@@ -196,14 +200,14 @@ func (m *Member) WaitReady(timeout time.Duration) error {
 	poll := time.NewTicker(10 * time.Millisecond)
 	defer poll.Stop()
 	for {
-		if bytes.Contains(m.logFrom(start), []byte(readyLine)) {
+		if bytes.Contains(m.logFrom(start), []byte(line)) {
 			return nil
 		}
 		select {
 		case <-ended:
-			return fmt.Errorf("%s ended before it was ready:\n%s", m.Name, m.logFrom(start))
+			return fmt.Errorf("%s ended before it was %s:\n%s", m.Name, state, m.logFrom(start))
 		case <-deadline:
-			return fmt.Errorf("%s was not ready after %v:\n%s", m.Name, timeout, m.logFrom(start))
+			return fmt.Errorf("%s was not %s after %v:\n%s", m.Name, state, timeout, m.logFrom(start))
 		case <-poll.C:
 		}
 	}
