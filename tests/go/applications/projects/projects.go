@@ -17,7 +17,8 @@ import (
 
 // Maven does not lock its repository, and another test may download the same files.
 // The Java library takes long to build, and the tests of several targets install it. So an install
-// is left out if neither its sources nor its results have changed since the last one.
+// is left out if neither its sources nor its results have changed since the last one. It would also
+// replace the jars while another test compares them.
 const inTurn = `
 mvn() (
 	set -o pipefail
@@ -28,7 +29,7 @@ mvn() (
 		find datum/client/java/{pom.xml,src} datum/proto -type f -exec sha256sum {} + | sort &&
 			sha256sum ~/.m2/repository/dev/datum/datum-{client,config}/*/*.{jar,pom}
 	}
-	if [ "$DATUM_LONG" = 1 ] || ! sums | cmp -s - ~/.m2/datum-java.sums; then
+	if ! sums | cmp -s - ~/.m2/datum-java.sums; then
 		command mvn --batch-mode "$@"
 		sums >~/.m2/datum-java.sums || rm ~/.m2/datum-java.sums
 	fi
