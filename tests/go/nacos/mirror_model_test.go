@@ -52,6 +52,26 @@ func changeAtRandom(t *testing.T, random *rand.Rand, sides [2]HTTP) {
 	})
 }
 
+// switchCopiesOn does what the design leaves to an operator if a kill comes between the two rounds
+// that put a copy online. Such a copy is offline, and lacks the mirror's mark for that.
+func switchCopiesOn(t *testing.T, web HTTP) {
+	for _, name := range mirroredServices {
+		var all struct{ List []instance }
+		err := web.JSON("GET", "/nacos/v1/ns/catalog/instances", url.Values{"serviceName": {name},
+			"clusterName": {"DEFAULT"}, "pageNo": {"1"}, "pageSize": {"9"}, "mirror": {"true"}}, &all)
+		if CodeOf(err) != 404 {
+			must.Succeed(t, err)
+		}
+		for _, one := range all.List {
+			if !one.Enabled && one.Metadata["datum.mirror"] != "" && one.Metadata["datum.mirror.offline"] == "" {
+				_, err := web.Call("PATCH", instancePath, url.Values{"serviceName": {name}, "ip": {one.IP},
+					"port": {"80"}, "ephemeral": {fmt.Sprint(one.Ephemeral)}, "enabled": {"true"}}, nil)
+				t.Log("the operator switches on", name, one.IP, err)
+			}
+		}
+	}
+}
+
 // The side of an instance is the oracle for the other side.
 func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 	t.Parallel()
@@ -69,7 +89,8 @@ func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 					changeAtRandom(t, random, sides)
 					time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
 				}
-				if random.IntN(3) == 0 {
+				restarts := random.IntN(3) == 0
+				if restarts {
 					t.Log("restart")
 					must.Succeed(t, mirror.Kill9())
 					must.Succeed(t, mirror.Launch())
@@ -81,6 +102,10 @@ func TestAfterRandomChangesBothSidesListTheSame(t *testing.T) {
 					}
 				}()
 				must.Happen(t, "both sides list the same", func() bool {
+					if restarts {
+						switchCopiesOn(t, sides[0])
+						switchCopiesOn(t, sides[1])
+					}
 					lists = [2]string{rotationOf(t, sides[0], mirroredServices...), rotationOf(t, sides[1], mirroredServices...)}
 					return lists[0] == lists[1]
 				})
