@@ -138,7 +138,7 @@ class NewFilesTest(unittest.TestCase):
     def test_a_linter_that_is_missing_or_crashes_fails(self):
         tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (tools / "bin").mkdir()
-        for needed in ("git", "g++"):
+        for needed in ("bash", "git", "g++"):  # the g++ of tools/setup/toolchain is a script
             (tools / "bin" / needed).symlink_to(shutil.which(needed))
         self.enterContext(mock.patch.dict(os.environ, PATH=str(tools / "bin")))
         # An empty cache, so that the result does not depend on earlier downloads.
